@@ -78,14 +78,16 @@ const programs = await build({
 });
 note(programs);
 mkdirSync(fromRoot("dist/chunks"), { recursive: true });
-// esbuild declares constants with `var`, so V8 would load them from memory. Reading a history then takes 10 % longer. Other
-// packages may assign to variables with such names.
+// esbuild declares constants, arrow functions and classes with `var`, so V8 would load them from memory at every use. Reading a
+// history then takes 10 % longer. Files that have real variables at their top level stay as they are, and so do other packages.
+const hasOnlyConstants = (source) =>
+  !source.includes("node_modules/") && !/^(?:export )?let /m.test(readFileSync(fromRoot(source), "utf8"));
 for (const { path, text } of programs.outputFiles) {
-  let isOurs = false;
+  let isConstant = false;
   const lines = text.split("\n").map((line) => {
     const [, source] = /^\/\/ (\S+\.(?:ts|[cm]?js))$/.exec(line) ?? [];
-    if (source !== undefined) isOurs = !source.includes("node_modules/");
-    return isOurs ? line.replace(/^var (?=(?:[A-Z][A-Z0-9_]*|\[[A-Z0-9_, ]+\]) = )/, "const ") : line;
+    if (source !== undefined) isConstant = hasOnlyConstants(source);
+    return isConstant ? line.replace(/^var (?=(?:\w+|\[[\w, ]+\]) = )/, "const ") : line;
   });
   writeFileSync(path, lines.join("\n"));
 }
