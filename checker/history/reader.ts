@@ -30,7 +30,7 @@ import { isHeader, TableFormat } from "./table-format.js";
 import { TransactionBuilder } from "./transaction-builder.js";
 import type { TxnHistory, TransactionWorkload } from "./transaction-columns.js";
 import { splitTuples } from "./tuples.js";
-import { encodeUtf8 } from "./utf8.js";
+import { decodeLatin1, encodeUtf8 } from "./utf8.js";
 import { Values } from "./values.js";
 import { formatCount } from "../base/text.js";
 
@@ -94,6 +94,7 @@ const AROUND_EVENTS =
   /^\s*\{\s*(?:"[^"]*"\s*:\s*(?:"[^"]*"|[\d.]+|true|false|null)\s*,\s*)*[":](?:history|events)"?\s*:?\s*(?=\[)/;
 /** Number of events from which the size of all events is estimated. */
 const EVENTS_SHOWN = 1000;
+const NEWLINE = 0x0a;
 
 export class HistoryReader {
   readonly #options: ReadOptions;
@@ -132,14 +133,17 @@ export class HistoryReader {
     const bytes = typeof chunk === "string" ? encodeUtf8(chunk) : chunk;
     const { scanner } = this.#input;
     const unread = scanner.end - scanner.at;
-    // An incomplete line is parsed again only when its length has doubled, so that long lines take linear time.
-    if (this.#waitingBytes + bytes.length < unread) {
+    // A partial last line waits for its end: V8 discards optimized code whenever a piece ends at a new place in a record.
+    const whole = bytes.lastIndexOf(NEWLINE) + 1 || bytes.length;
+    // An incomplete record is parsed again only when its length has doubled, so that long ones take linear time.
+    if (this.#waitingBytes + whole < unread) {
       this.#waiting.push(new Uint8Array(bytes));
       this.#waitingBytes += bytes.length;
       return;
     }
-    this.#append([...this.#waiting.splice(0), bytes]);
-    this.#waitingBytes = 0;
+    this.#append([...this.#waiting.splice(0), bytes.subarray(0, whole)]);
+    this.#waiting.push(new Uint8Array(bytes.subarray(whole)));
+    this.#waitingBytes = bytes.length - whole;
     this.#read(false);
     if (!this.#hasRoom) this.#reserve((this.#readBytes += scanner.at));
   }
@@ -217,10 +221,7 @@ export class HistoryReader {
     const { bytes, end } = scanner;
     if (!isLast && end < HEAD_BYTES) return;
     if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf) scanner.at = 3;
-    const head = new Array<string>();
-    for (let at = scanner.at; at < Math.min(end, scanner.at + (1 << 16)); at++)
-      head.push(String.fromCharCode(bytes[at]!));
-    const text = head.join("");
+    const text = decodeLatin1(bytes.subarray(scanner.at, Math.min(end, scanner.at + (1 << 16))));
     const outside = AROUND_EVENTS.exec(text)?.[0] ?? "";
     scanner.at += outside.length;
     scanner.line += outside.split("\n").length - 1;

@@ -150,12 +150,32 @@ const TIME_DIGITS = 15;
 /** Larger times are dates: nanoseconds (or microseconds) since 1970. */
 const DATE_MIN = 1e15;
 
-/** The members of a record by their slots. The first slot stands for the beginning of a record. */
-const SLOTS_MAX = 64;
-const BEGINNING = 0;
+/** Number of names that are remembered. */
+const MEMBERS_MAX = 64;
 /** What precedes a value, such as `,"key":`, is remembered if it has this many bytes. */
 const TEXT_MIN = 4;
 const TEXT_MAX = 16;
+
+/** A name that records have, and how it was written last time. */
+class Member {
+  readonly name: string;
+  field = IGNORED;
+  following: Member = this;
+  /**
+   * The length of the text before the value, and its first and last bytes: eight each, or four each if it is shorter
+   * than nine. As floating-point numbers, which are compared faster than the bytes one by one. NaN matches nothing.
+   */
+  length = TEXT_MIN;
+  head = Number.NaN;
+  tail = Number.NaN;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+}
+
+/** Follows members whose successor is not known yet. */
+const UNKNOWN = new Member("");
 
 export class RecordReader {
   readonly record = new HistoryRecord();
@@ -166,19 +186,10 @@ export class RecordReader {
   origin: Origin | null = null;
   /** Whether transactions are read like other values. */
   isCall = false;
-  /** For each slot: the field, and the slot that followed last time. */
-  readonly #field = new Uint8Array(SLOTS_MAX);
-  readonly #following = new Uint8Array(SLOTS_MAX);
-  /**
-   * The length of the text before the value, and its first and last bytes: eight each, or four each if it is shorter
-   * than nine. As floating-point numbers, which are compared faster than the bytes of the text one by one.
-   */
-  readonly #length = new Uint8Array(SLOTS_MAX);
-  readonly #head = new Float64Array(SLOTS_MAX);
-  readonly #tail = new Float64Array(SLOTS_MAX);
-  /** The slot of each name, and the name of each slot. */
-  readonly #slotOf = new Map<number, number>();
-  readonly #names: string[] = [];
+  /** Precedes the first member of a record. */
+  readonly #beginning = new Member("");
+  /** By the codes of their names. */
+  readonly #known = new Map<number, Member>();
   /** Position of a transaction that can be read only when the type is known. */
   #later = -1;
 
@@ -226,30 +237,26 @@ export class RecordReader {
     const scanner = this.#scanner;
     const { bytes, view } = scanner;
     const { record } = this;
-    const fields = this.#field;
-    const following = this.#following;
-    const lengths = this.#length;
-    const head = this.#head;
-    const tail = this.#tail;
     let { at } = scanner;
-    let slot = BEGINNING;
+    let member = this.#beginning;
     for (;;) {
-      const next = following[slot]!;
-      const length = lengths[next]!;
+      const next = member.following;
+      const { length } = next;
       const isSame =
         length > 8
-          ? view.getFloat64(at, true) === head[next] && view.getFloat64(at + length - 8, true) === tail[next]
-          : length > 0 && view.getInt32(at, true) === head[next] && view.getInt32(at + length - 4, true) === tail[next];
+          ? view.getFloat64(at, true) === next.head && view.getFloat64(at + length - 8, true) === next.tail
+          : view.getInt32(at, true) === next.head && view.getInt32(at + length - 4, true) === next.tail;
       if (isSame) {
-        slot = next;
+        member = next;
         at += length;
       } else {
         scanner.at = at;
-        slot = this.#otherMember(slot);
-        if (slot === -1) return;
+        const other = this.#otherMember(member);
+        if (other === null) return;
+        member = other;
         at = scanner.at;
       }
-      const field = fields[slot]!;
+      const { field } = member;
       const start = at;
       let word = view.getInt32(at, true) ^ ZEROS;
       const first = word & 0xff;
@@ -269,7 +276,7 @@ export class RecordReader {
         }
         const digits = at - start;
         if (first === 0 && digits > 1) end = -1;
-        else if (field < TIME && digits <= CODE_DIGITS) record.set(field, number);
+        else if (field < TIME && digits <= CODE_DIGITS) record.set(field, number | 0);
         else if (field === TIME && digits <= TIME_DIGITS && this.origin === NO_ORIGIN) record.time = number;
         else end = -1;
       } else if (first === QUOTE && field < TIME) {
@@ -288,44 +295,43 @@ export class RecordReader {
     }
   }
 
-  /** Reads the name of a member, and remembers it as the successor of `previous`. Returns -1 at the end of the record. */
-  #otherMember(previous: number): number {
+  /** Reads the name of a member, and remembers it as the successor of `previous`. Returns null at the end of the record. */
+  #otherMember(previous: Member): Member | null {
     const scanner = this.#scanner;
     const { at, line, view } = scanner;
-    if (previous === BEGINNING) {
+    if (previous === this.#beginning) {
       scanner.at++;
       if (scanner.next() === CLOSE_MAP) scanner.fail("an event has no members");
-    } else if (!scanner.hasMore(CLOSE_MAP)) return -1;
-    const slot = this.#slot(scanner.name());
+    } else if (!scanner.hasMore(CLOSE_MAP)) return null;
+    const name = scanner.name();
+    const member = this.#known.get(name) ?? this.#addMember(name);
     const length = scanner.at - at;
     // Text with a line break is not remembered, because the scanner counts the lines.
-    if (length < TEXT_MIN || length > TEXT_MAX || scanner.line !== line) return slot;
-    this.#following[previous] = slot;
-    this.#length[slot] = length;
-    this.#head[slot] = length > 8 ? view.getFloat64(at, true) : view.getInt32(at, true);
-    this.#tail[slot] = length > 8 ? view.getFloat64(scanner.at - 8, true) : view.getInt32(scanner.at - 4, true);
-    return slot;
+    if (length < TEXT_MIN || length > TEXT_MAX || scanner.line !== line) return member;
+    previous.following = member;
+    member.length = length;
+    member.head = length > 8 ? view.getFloat64(at, true) : view.getInt32(at, true);
+    member.tail = length > 8 ? view.getFloat64(scanner.at - 8, true) : view.getInt32(scanner.at - 4, true);
+    return member;
   }
 
-  /** The slot of the member with this name. When all are in use, they are forgotten. */
-  #slot(name: number): number {
-    const known = this.#slotOf.get(name);
-    if (known !== undefined) return known;
-    if (this.#slotOf.size === SLOTS_MAX - 1) {
-      this.#slotOf.clear();
-      this.#following.fill(BEGINNING);
+  /** If there are too many names, the others are forgotten. */
+  #addMember(name: number): Member {
+    if (this.#known.size === MEMBERS_MAX) {
+      this.#known.clear();
+      this.#beginning.following = UNKNOWN;
     }
-    const slot = this.#slotOf.size + 1;
-    this.#slotOf.set(name, slot);
-    const text = this.#scanner.values.text(name);
-    const field = fieldNamed(text, this.#columns);
-    const other = field === null || !this.#has(field) ? -1 : this.#field.indexOf(FIELDS.indexOf(field), 1);
-    const isOutranked = other !== -1 && !outranks(text, this.#names[other]!);
-    if (other !== -1 && !isOutranked) this.#field[other] = IGNORED;
-    this.#names[slot] = text;
-    this.#field[slot] = field === null || isOutranked ? IGNORED : FIELDS.indexOf(field);
-    this.#length[slot] = 0;
-    return slot;
+    const member = new Member(this.#scanner.values.text(name));
+    member.following = UNKNOWN;
+    this.#known.set(name, member);
+    const field = fieldNamed(member.name, this.#columns);
+    if (field === null) return member;
+    const number = FIELDS.indexOf(field);
+    const other = this.#has(field) ? [...this.#known.values()].find((each) => each.field === number) : undefined;
+    if (other !== undefined && !outranks(member.name, other.name)) return member;
+    if (other !== undefined) other.field = IGNORED;
+    member.field = number;
+    return member;
   }
 
   /** Whether the current record already has this field. */

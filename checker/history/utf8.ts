@@ -17,6 +17,15 @@ const SHORT = 24;
 
 export const encodeUtf8 = (text: string): Uint8Array => encoder.encode(text);
 
+/** One character for each byte, for input that may not be text. */
+export function decodeLatin1(bytes: Uint8Array): string {
+  let text = "";
+  // The number of arguments is limited, and spreading them is slow.
+  for (let at = 0; at < bytes.length; at += 4096)
+    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + 4096));
+  return text;
+}
+
 /** @throws SyntaxError if the bytes are not UTF-8 */
 export function decodeUtf8(bytes: Uint8Array, start: number, end: number): string {
   if (end - start <= SHORT) {
