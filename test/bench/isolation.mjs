@@ -1,9 +1,10 @@
 // Measures the CPU time to decide isolation levels. Each row is a new process.
 //
 //   node test/bench/isolation.mjs                 levels, from transactions in memory, then growth, from a file
+//   node test/bench/isolation.mjs levels
 //   node test/bench/isolation.mjs growth 10000 100000 1000000
 import { spawnSync } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, rmSync, statSync, writeSync } from "node:fs";
+import { closeSync, mkdtempSync, openSync, rmSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -124,20 +125,18 @@ function registerEvents({ sessions, txns, ops, keys, store }) {
 
 const cpuSeconds = () => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
 
-/** Runs in a child process. Decides one level for one history that is in memory. */
-async function measureLevel(shape) {
-  const { readHistory } = await dist("history/reader");
+/** Runs in a child process. Reads a history, and then measures how long it takes to decide one level. */
+async function measureLevel(file, level) {
+  const { readHistoryFile } = await import("../../dist/src/run/history-file.js");
   const { observe } = await dist("isolation/observed");
   const { decide } = await dist("isolation/decide");
   const { levelNamed } = await dist("isolation/levels");
-  const lines = registerEvents(shape).map((event) => JSON.stringify(event));
-  const { transactions: history } = readHistory(lines.join("\n"), { workload: "rw-register" });
-  // What generating the history left behind must not be collected while the checker is measured.
-  globalThis.gc?.();
+  const read = await readHistoryFile(file, { workload: "rw-register" });
+  if (!read.ok) throw new Error("not a history");
   const begin = cpuSeconds();
-  const { committed } = observe(history);
+  const { committed } = observe(read.transactions);
   const prepared = cpuSeconds();
-  const { is } = decide(committed, levelNamed(shape.level).level, 1e10);
+  const { is } = decide(committed, levelNamed(level).level, 1e10);
   console.log(JSON.stringify({ is, prepare: prepared - begin, decide: cpuSeconds() - prepared }));
 }
 
@@ -206,7 +205,7 @@ async function command(file, workload) {
 }
 
 const child = (...args) => {
-  const { status, stdout, stderr } = spawnSync(process.execPath, ["--expose-gc", self, ...args], { encoding: "utf8" });
+  const { status, stdout, stderr } = spawnSync(process.execPath, [self, ...args], { encoding: "utf8" });
   if (status !== 0) throw new Error(stderr);
   return { stdout, stderr };
 };
@@ -216,12 +215,23 @@ const row = (widths, cells) =>
     cells.map((cell, i) => (i === 0 ? String(cell).padEnd(widths[i]) : String(cell).padStart(widths[i]))).join(""),
   );
 
+/** The median of five runs. Preparing includes the checks of single reads, and is needed once for all levels. */
 function levels() {
-  const widths = [48, 12, 10, 11, 18];
-  row(widths, ["CPU s", "answer", "prepare", "decide", "others"]);
-  for (const shape of LEVELS) {
-    const { is, prepare, decide } = JSON.parse(child("--level", JSON.stringify(shape)).stdout);
-    row(widths, [shape.name, is, prepare.toFixed(2), decide.toFixed(2), shape.other]);
+  const folder = mkdtempSync(join(tmpdir(), "kvtest-bench-"));
+  const file = join(folder, "history.jsonl");
+  const widths = [48, 12, 10, 10, 10, 18];
+  row(widths, ["CPU s", "answer", "prepare", "decide", "together", "others"]);
+  try {
+    for (const shape of LEVELS) {
+      const lines = registerEvents(shape).map((event) => JSON.stringify(event));
+      writeFileSync(file, lines.join("\n"));
+      const runs = Array.from({ length: 5 }, () => JSON.parse(child("--level", file, shape.level).stdout));
+      const { is, prepare, decide } = runs.toSorted((a, b) => a.prepare + a.decide - b.prepare - b.decide)[2];
+      const times = [prepare, decide, prepare + decide].map((seconds) => seconds.toFixed(2));
+      row(widths, [shape.name, is, ...times, shape.other]);
+    }
+  } finally {
+    rmSync(folder, { recursive: true });
   }
 }
 
@@ -262,8 +272,9 @@ function growth(sizes) {
 }
 
 const [mode, ...rest] = process.argv.slice(2);
-if (mode === "--level") await measureLevel(JSON.parse(rest[0]));
+if (mode === "--level") await measureLevel(...rest);
 else if (mode === "--command") await command(...rest);
+else if (mode === "levels") levels();
 else if (mode === "growth") growth(rest.length > 0 ? rest.map(Number) : [10_000, 100_000, 1_000_000]);
 else {
   levels();
