@@ -9,7 +9,8 @@ import { UnpackedSize } from "../../checker/history/unpacked-size.js";
 import { isDirectory } from "./files.js";
 import { errorMessage } from "../../checker/base/text.js";
 
-const CHUNK_BYTES = 1 << 18;
+/** Larger pieces would push the tables of the reader out of the processor's cache. */
+const CHUNK_BYTES = 1 << 16;
 const NEWLINE = Uint8Array.of(0x0a);
 const GZIP = [0x1f, 0x8b];
 const ZSTD = [0x28, 0xb5, 0x2f, 0xfd];
