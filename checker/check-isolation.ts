@@ -241,7 +241,7 @@ const certificateOf = (
   const level = strongest.at(-1);
   const decision = level === undefined ? undefined : decisions.get(level);
   if (level === undefined || decision?.is !== "holds") return null;
-  const replayed = replay(committed, level, decision.events);
+  const replayed = decision.replayed === level || replay(committed, level, decision.events);
   if (replayed === false) throw new Error(`the order found for ${level.name} does not explain the history`);
   const transactions = committed.txns;
   const commits = transactions > COMMITS_SHOWN_MAX ? null : [...decision.events].filter((event) => (event & 1) === 1);

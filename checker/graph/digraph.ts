@@ -1,6 +1,7 @@
 /** Directed graphs in typed arrays. Edges are added in any order, and read as successors of a node. */
 
 import { widened } from "../history/growable.js";
+import { countRows, groupRows, pickRows } from "../history/int-columns.js";
 
 export interface Digraph {
   readonly nodes: number;
@@ -42,21 +43,17 @@ export class EdgeList {
 }
 
 const sorted = (nodes: number, from: Int32Array, to: Int32Array, count: number): Digraph => {
-  const start = new Int32Array(nodes + 2);
-  for (let edge = 0; edge < count; edge++) start[from[edge]! + 2]!++;
-  for (let node = 1; node <= nodes; node++) start[node + 1]! += start[node]!;
-  const successors = new Int32Array(count);
-  for (let edge = 0; edge < count; edge++) successors[start[from[edge]! + 1]!++] = to[edge]!;
-  return { nodes, start: start.subarray(0, nodes + 1), to: successors };
+  const { start, rows } = groupRows(from.subarray(0, count), nodes);
+  return { nodes, start, to: pickRows(to, rows, rows) };
 };
 
 /** Returns the nodes in topological order (Kahn's algorithm); null if there is a cycle. */
 export const topological = ({ nodes, start, to }: Digraph): Int32Array | null => {
   const waiting = new Int32Array(nodes);
-  for (const node of to) waiting[node]!++;
+  countRows(to, waiting);
   const sequence = new Int32Array(nodes);
   let count = 0;
-  for (let node = 0; node < nodes; node++) if (waiting[node] === 0) sequence[count++] = node;
+  for (let node = waiting.indexOf(0); node !== -1; node = waiting.indexOf(0, node + 1)) sequence[count++] = node;
   for (let i = 0; i < count; i++) {
     const node = sequence[i]!;
     for (let edge = start[node]!; edge < start[node + 1]!; edge++) {

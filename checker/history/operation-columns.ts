@@ -7,6 +7,7 @@
 
 import type { FaultEvent, Json } from "./event.js";
 import { Ints, widened } from "./growable.js";
+import { findLargest, groupRows } from "./int-columns.js";
 import { copyOperation, type History, type Operation } from "./operation.js";
 import * as txn from "./transaction-columns.js";
 import { NULL, Values } from "./values.js";
@@ -106,17 +107,8 @@ export function withUnknownOutcome(history: History, rows: readonly number[]): H
 }
 
 /** The rows of the completed operations, in the order of their completions. */
-export function rowsByCompletion(completed: Int32Array): Int32Array {
-  const count = completed.length;
-  let last = NEVER;
-  for (let row = 0; row < count; row++) if (completed[row]! > last) last = completed[row]!;
-  const next = new Int32Array(last + 2);
-  for (let row = 0; row < count; row++) if (completed[row] !== NEVER) next[completed[row]! + 1]!++;
-  for (let event = 0; event <= last; event++) next[event + 1]! += next[event]!;
-  const rows = new Int32Array(next[last + 1]!);
-  for (let row = 0; row < count; row++) if (completed[row] !== NEVER) rows[next[completed[row]!]!++] = row;
-  return rows;
-}
+export const rowsByCompletion = (completed: Int32Array): Int32Array =>
+  groupRows(completed, findLargest(completed) + 1).rows;
 
 /** An operation that reads its fields from the columns. */
 class StoredOperation implements Operation {

@@ -86,7 +86,7 @@ export interface TxnHistory {
 }
 
 /** The elements that a read of a list returned. */
-const listRead = (history: TxnHistory, mop: number): readonly number[] => {
+export const listRead = (history: TxnHistory, mop: number): readonly number[] => {
   const list = history.mopTarget[mop] ?? NOTHING;
   return list < 0 ? [] : (history.lists[list] ?? []).slice(0, history.mopLength[mop]);
 };

@@ -7,7 +7,8 @@
  * committed if another one read what they wrote, and as aborted otherwise.
  */
 
-import { FAIL, INFO, NEVER, OK, READ, WRITE, type TxnHistory } from "../history/transaction-columns.js";
+import { accumulate, groupRows, pickRows } from "../history/int-columns.js";
+import { INFO, NEVER, OK, type TxnHistory } from "../history/transaction-columns.js";
 import { lastRead, type VersionLists } from "./version-lists.js";
 import type { Writers } from "./writers.js";
 
@@ -60,63 +61,59 @@ export const committedTransactions = (
   writers: Writers,
   versions: VersionLists | null,
 ): Committed => {
-  const id = committedIds(history, versions);
-  const indexOf = new Int32Array(history.txns).fill(-1);
-  id.forEach((txn, index) => {
-    indexOf[txn] = index;
-  });
-  const table = versionTable(history, writers, versions, id, indexOf);
-  const { txnProcess, txnBegun, txnCompleted, txnType } = history;
+  const { id, indexOf, ended } = numberCommitted(history, findObservedWriters(history, writers, versions));
+  const elementWriter = pickRows(indexOf, writers.writer);
+  const { ofElement, ...table } = versionTable(history, writers, versions, elementWriter);
   return {
     txns: id.length,
     id,
-    process: id.map((txn) => txnProcess[txn]!),
-    begun: id.map((txn) => txnBegun[txn]!),
-    ended: id.map((txn) => (txnType[txn] === OK && txnCompleted[txn] !== NEVER ? txnCompleted[txn]! : OPEN_END)),
+    process: pickRows(history.txnProcess, id),
+    begun: pickRows(history.txnBegun, id),
+    ended,
     keys: history.keys,
-    keyId: Int32Array.from({ length: history.keys }, (_, key) => key),
+    keyId: new Int32Array(history.keys).map((_, key) => key),
     cumulative: versions !== null,
-    versionStart: table.versionStart,
-    versionKey: table.versionKey,
-    versionWriter: table.versionWriter,
-    ordered: table.ordered,
-    ...externalReads(history, id, table),
+    ...table,
+    ...externalReads(history, writers, { txns: id.length, indexOf, elementWriter, ofElement }),
     ...versionsByWriter(table, id.length),
   };
 };
 
-const committedIds = (history: TxnHistory, versions: VersionLists | null): Int32Array => {
-  const { txns, txnType, mopStart, mopCount, mopKind, mopTarget, elements } = history;
-  const observed = txnType.includes(INFO) ? observedElements(history, versions) : new Uint8Array(elements);
-  const id = new Int32Array(txns);
-  let count = 0;
-  for (let txn = 0; txn < txns; txn++) {
-    if (txnType[txn] === FAIL) continue;
-    if (txnType[txn] === INFO) {
-      let isObserved = false;
-      for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
-        isObserved ||= mopKind[mop] === WRITE && observed[mopTarget[mop]!] === 1;
-      }
-      if (!isObserved) continue;
-    }
-    id[count++] = txn;
+/** For each transaction with an unknown outcome, 1 if something that it wrote was read. */
+const findObservedWriters = (history: TxnHistory, writers: Writers, versions: VersionLists | null): Uint8Array => {
+  const { txns, txnType, mopTarget, lists } = history;
+  const { reads, txnOf } = writers.mops;
+  const isObserved = new Uint8Array(txns);
+  if (!txnType.includes(INFO)) return isObserved;
+  const mark = (element: number): void => {
+    if (element >= 0 && writers.writer[element]! >= 0) isObserved[writers.writer[element]!] = 1;
+  };
+  versions?.observed.forEach((length, list) => {
+    for (let i = 0; i < length; i++) mark(lists[list]![i]!);
+  });
+  for (let i = 0; versions === null && i < reads.length; i++) {
+    if (txnType[txnOf[reads[i]!]!] === OK) mark(mopTarget[reads[i]!]!);
   }
-  return id.slice(0, count);
+  return isObserved;
 };
 
-const observedElements = (history: TxnHistory, versions: VersionLists | null): Uint8Array => {
-  const { txns, txnType, mopStart, mopCount, mopKind, mopTarget, elements, lists } = history;
-  const observed = new Uint8Array(elements);
-  versions?.observed.forEach((length, list) => {
-    for (let i = 0; i < length; i++) observed[lists[list]![i]!] = 1;
-  });
-  for (let txn = 0; versions === null && txn < txns; txn++) {
-    if (txnType[txn] !== OK) continue;
-    for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
-      if (mopKind[mop] === READ && mopTarget[mop]! >= 0) observed[mopTarget[mop]!] = 1;
-    }
+/** `indexOf` is the inverse of `id`, with -1 for transactions that did not commit. */
+const numberCommitted = (
+  { txns, txnType, txnCompleted }: TxnHistory,
+  isObserved: Uint8Array,
+): Pick<Committed, "id" | "ended"> & { readonly indexOf: Int32Array } => {
+  const id = new Int32Array(txns);
+  const ended = new Int32Array(txns);
+  const indexOf = new Int32Array(txns).fill(-1);
+  let count = 0;
+  for (let txn = 0; txn < txns; txn++) {
+    const isOk = txnType[txn] === OK;
+    if (!isOk && isObserved[txn] === 0) continue;
+    indexOf[txn] = count;
+    ended[count] = isOk && txnCompleted[txn] !== NEVER ? txnCompleted[txn]! : OPEN_END;
+    id[count++] = txn;
   }
-  return observed;
+  return { id: id.subarray(0, count), ended: ended.subarray(0, count), indexOf };
 };
 
 interface VersionTable extends Pick<Committed, "versionStart" | "versionKey" | "versionWriter" | "ordered"> {
@@ -124,120 +121,94 @@ interface VersionTable extends Pick<Committed, "versionStart" | "versionKey" | "
   readonly ofElement: Int32Array;
 }
 
+/** `elementWriter`: the committed transaction that wrote each element; -1 if there is none. */
 const versionTable = (
-  history: TxnHistory,
-  writers: Writers,
+  { keys, elements, elementKey, mopTarget }: TxnHistory,
+  { mops: { writes } }: Writers,
   versions: VersionLists | null,
-  id: Int32Array,
-  indexOf: Int32Array,
+  elementWriter: Int32Array,
 ): VersionTable => {
-  const { keys, elements, mopStart, mopCount, mopKind, mopKey, mopTarget } = history;
+  // Versions are first numbered within their keys.
   const ofElement = new Int32Array(elements).fill(-1);
-  // First pass: versions in order of occurrence, with their keys. Second pass: sorted by key.
-  const key = new Int32Array(elements);
-  const writer = new Int32Array(elements);
-  let count = 0;
-  const ordered = new Int32Array(keys);
-  versions?.order.forEach((order, k) => {
-    let last = -1;
-    for (const element of order) {
-      const txn = writers.writer[element]!;
-      const index = txn < 0 ? -1 : indexOf[txn]!;
-      if (index < 0) continue;
-      // Elements that a transaction appends together are one version.
-      if (index !== last) {
-        key[count] = k;
-        writer[count++] = index;
-        ordered[k]!++;
-        last = index;
-      }
-      ofElement[element] = count - 1;
-    }
-  });
-  const latest = new Int32Array(keys).fill(-1);
-  const latestBy = new Int32Array(keys).fill(-1);
-  for (let index = 0; index < id.length; index++) {
-    const start = mopStart[id[index]!]!;
-    for (let mop = start; mop < start + mopCount[id[index]!]!; mop++) {
-      const element = mopTarget[mop]!;
-      if (mopKind[mop] !== WRITE || ofElement[element]! >= 0) continue;
-      const k = mopKey[mop]!;
-      if (latestBy[k] !== index) {
-        latestBy[k] = index;
-        latest[k] = count;
-        key[count] = k;
-        writer[count++] = index;
-      }
-      ofElement[element] = latest[k]!;
-    }
-  }
   const versionStart = new Int32Array(keys + 1);
-  for (let version = 0; version < count; version++) versionStart[key[version]! + 1]!++;
-  for (let k = 0; k < keys; k++) versionStart[k + 1]! += versionStart[k]!;
-  const next = versionStart.slice();
-  const place = new Int32Array(count);
-  const versionKey = new Int32Array(count);
-  const versionWriter = new Int32Array(count);
-  for (let version = 0; version < count; version++) {
-    const at = next[key[version]!]!++;
-    place[version] = at;
-    versionKey[at] = key[version]!;
-    versionWriter[at] = writer[version]!;
+  const lastWriter = new Int32Array(keys).fill(-1);
+  const add = (element: number): void => {
+    const writer = elementWriter[element]!;
+    const key = elementKey[element]!;
+    if (writer < 0 || ofElement[element]! >= 0) return;
+    // Elements that a transaction writes in succession are one version.
+    if (lastWriter[key] !== writer) versionStart[key + 1]!++;
+    lastWriter[key] = writer;
+    ofElement[element] = versionStart[key + 1]! - 1;
+  };
+  versions?.order.forEach((order) => order.forEach(add));
+  const ordered = versionStart.slice(1);
+  lastWriter.fill(-1);
+  for (let i = 0; i < writes.length; i++) add(mopTarget[writes[i]!]!);
+  accumulate(versionStart);
+  const versionKey = new Int32Array(versionStart[keys]!);
+  const table = { versionStart, versionKey, versionWriter: new Int32Array(versionKey.length), ordered, ofElement };
+  placeVersions(table, elementKey, elementWriter);
+  return table;
+};
+
+/** Replaces the numbers of versions within their keys by those in the whole table. */
+const placeVersions = (table: VersionTable, elementKey: Int32Array, elementWriter: Int32Array): void => {
+  const { versionStart, versionKey, versionWriter, ofElement } = table;
+  for (let element = 0; element < ofElement.length; element++) {
+    if (ofElement[element]! < 0) continue;
+    const version = (ofElement[element]! += versionStart[elementKey[element]!]!);
+    versionKey[version] = elementKey[element]!;
+    versionWriter[version] = elementWriter[element]!;
   }
-  for (let element = 0; element < elements; element++) {
-    if (ofElement[element]! >= 0) ofElement[element] = place[ofElement[element]!]!;
-  }
-  return { versionStart, versionKey, versionWriter, ordered, ofElement };
 };
 
 const versionsByWriter = (
   { versionKey, versionWriter }: Pick<Committed, "versionKey" | "versionWriter">,
   txns: number,
 ): Pick<Committed, "writeStart" | "writeKey" | "writeVersion"> => {
-  const start = new Int32Array(txns + 2);
-  for (const txn of versionWriter) start[txn + 2]!++;
-  for (let txn = 1; txn <= txns; txn++) start[txn + 1]! += start[txn]!;
-  const writeKey = new Int32Array(versionWriter.length);
-  const writeVersion = new Int32Array(versionWriter.length);
-  for (let version = 0; version < versionWriter.length; version++) {
-    const at = start[versionWriter[version]! + 1]!++;
-    writeKey[at] = versionKey[version]!;
-    writeVersion[at] = version;
-  }
-  return { writeStart: start.subarray(0, txns + 1), writeKey, writeVersion };
+  const { start, rows } = groupRows(versionWriter, txns);
+  return { writeStart: start, writeKey: pickRows(versionKey, rows), writeVersion: rows };
 };
+
+interface Numbering {
+  readonly txns: number;
+  readonly indexOf: Int32Array;
+  readonly elementWriter: Int32Array;
+  readonly ofElement: Int32Array;
+}
 
 /** Reads of uncommitted values are left out, because they are reported separately. */
 const externalReads = (
   history: TxnHistory,
-  id: Int32Array,
-  { ofElement, versionWriter }: VersionTable,
+  { mops: { reads, txnOf } }: Writers,
+  { txns, indexOf, elementWriter, ofElement }: Numbering,
 ): Pick<Committed, "readStart" | "readKey" | "readVersion" | "readWriter"> => {
-  const { txnType, mopStart, mopCount, mopKind, mopKey, mopTarget, workload } = history;
-  const readStart = new Int32Array(id.length + 1);
-  const readKey = new Int32Array(mopKind.length);
-  const readVersion = new Int32Array(mopKind.length);
-  const readWriter = new Int32Array(mopKind.length);
+  const { txnType, mopKey, mopTarget } = history;
+  const isList = history.workload === "list-append";
+  const readStart = new Int32Array(txns + 1);
+  const readKey = new Int32Array(reads.length);
+  const readVersion = new Int32Array(reads.length);
+  const readWriter = new Int32Array(reads.length);
   let count = 0;
-  for (let index = 0; index < id.length; index++) {
-    const txn = id[index]!;
-    for (let mop = mopStart[txn]!; txnType[txn] === OK && mop < mopStart[txn]! + mopCount[txn]!; mop++) {
-      if (mopKind[mop] !== READ) continue;
-      const element = workload === "list-append" ? lastRead(history, mop) : mopTarget[mop]!;
-      const version = element < 0 ? INITIAL_VERSION : ofElement[element]!;
-      const writer = version < 0 ? -1 : versionWriter[version]!;
-      if (element >= 0 && (writer < 0 || writer === index)) continue;
-      readKey[count] = mopKey[mop]!;
-      readWriter[count] = writer;
-      readVersion[count++] = version;
-    }
-    readStart[index + 1] = count;
+  for (let i = 0; i < reads.length; i++) {
+    const mop = reads[i]!;
+    if (txnType[txnOf[mop]!] !== OK) continue;
+    const reader = indexOf[txnOf[mop]!]!;
+    const element = isList ? lastRead(history, mop) : mopTarget[mop]!;
+    const writer = element < 0 ? -1 : elementWriter[element]!;
+    if (element >= 0 && (writer < 0 || writer === reader)) continue;
+    readStart[reader + 1]!++;
+    readKey[count] = mopKey[mop]!;
+    readWriter[count] = writer;
+    readVersion[count++] = element < 0 ? INITIAL_VERSION : ofElement[element]!;
   }
+  accumulate(readStart);
   return {
     readStart,
-    readKey: readKey.slice(0, count),
-    readVersion: readVersion.slice(0, count),
-    readWriter: readWriter.slice(0, count),
+    readKey: readKey.subarray(0, count),
+    readVersion: readVersion.subarray(0, count),
+    readWriter: readWriter.subarray(0, count),
   };
 };
 

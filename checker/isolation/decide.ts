@@ -10,8 +10,11 @@ import { replay } from "./replay.js";
 import { findSightOrder, type SightRule } from "./visibility.js";
 
 export type Decision =
-  /** `events`: 2t for the begin of transaction t, 2t + 1 for its commit, in an order that explains the history. */
-  | { readonly is: "holds"; readonly events: Int32Array }
+  /**
+   * `events`: 2t for the begin of transaction t, 2t + 1 for its commit, in an order that explains the history.
+   * `replayed`: the level for which `replay` has already confirmed it.
+   */
+  | { readonly is: "holds"; readonly events: Int32Array; readonly replayed?: Level }
   /** Transactions that no order explains, whatever else the history contains. Ascending, not minimal. */
   | { readonly is: "violated"; readonly txns: readonly number[] }
   | { readonly is: "unknown" };
@@ -23,7 +26,7 @@ export const decide = (committed: Committed, level: Level, workMax: number): Dec
     // Correct databases need no search.
     const txns = rule === "serializable" && committed.cumulative ? listOrder(committed) : null;
     const events = txns === null ? null : serialEvents(txns);
-    if (events !== null && replay(committed, level, events) === true) return { is: "holds", events };
+    if (events !== null && replay(committed, level, events) === true) return { is: "holds", events, replayed: level };
     const found = findCommitOrder(committed, rule, order, workMax);
     if (found.is === "order") return { is: "holds", events: found.events };
     return found.is === "contradiction" ? violated(found.txns) : { is: "unknown" };

@@ -108,7 +108,7 @@ export interface IsolationDetails {
 /** Details before the check. */
 export const emptyDetails = (history: TxnHistory, models: readonly string[]): IsolationDetails => {
   const counts = new Int32Array(3);
-  for (const type of history.txnType) counts[type]!++;
+  for (let txn = 0; txn < history.txns; txn++) counts[history.txnType[txn]!]!++;
   return {
     workload: history.workload,
     models,

@@ -8,19 +8,8 @@
 
 import type { EdgeList } from "../graph/digraph.js";
 import type { Order } from "../graph/order.js";
+import { groupRows } from "../history/int-columns.js";
 import { type Committed, OPEN_END } from "./committed.js";
-
-/** The previous transaction of the same process; -1 if there is none. */
-const previousOfProcess = ({ txns, process, ended }: Committed): Int32Array => {
-  const previous = new Int32Array(txns).fill(-1);
-  const latest = new Map<number, number>();
-  for (let txn = 0; txn < txns; txn++) {
-    previous[txn] = latest.get(process[txn]!) ?? -1;
-    // A transaction with an unknown outcome may take effect later, so it precedes nothing.
-    if (ended[txn] !== OPEN_END) latest.set(process[txn]!, txn);
-  }
-  return previous;
-};
 
 interface Completions {
   /** Transactions with a known outcome, in order of completion. */
@@ -44,25 +33,19 @@ const completionsOf = ({ txns, begun, ended }: Committed): Completions => {
 
 /** Indexes sorted by their values, which are at least -1. Stable. */
 export const sortedBy = (values: Int32Array): Int32Array => {
-  const count = values.length;
-  let order = new Int32Array(count);
-  let isSorted = true;
-  for (let i = 0; i < count; i++) {
-    order[i] = i;
-    isSorted &&= i === 0 || values[i - 1]! <= values[i]!;
-  }
-  if (isSorted) return order;
-  if (count < 1000) return order.sort((a, b) => values[a]! - values[b]! || a - b);
-  // Radix sort: first by the lower 16 bits, then by the upper ones.
-  let sorted = new Int32Array(count);
-  for (const shift of [0, 16]) {
-    const next = new Int32Array(65_537);
-    for (let i = 0; i < count; i++) next[(((values[i]! + 1) >>> shift) & 0xffff) + 1]!++;
-    for (let digit = 0; digit < 65_536; digit++) next[digit + 1]! += next[digit]!;
-    for (let i = 0; i < count; i++) sorted[next[((values[order[i]!]! + 1) >>> shift) & 0xffff]!++] = order[i]!;
-    [order, sorted] = [sorted, order];
-  }
-  return order;
+  const last = findLast(values);
+  // Counting would take time for every number up to the last one.
+  if (last > 16 * values.length) return values.map((_, i) => i).sort((a, b) => values[a]! - values[b]! || a - b);
+  const groups = new Int32Array(values.length);
+  for (let i = 0; i < values.length; i++) groups[i] = Math.min(values[i]!, last + 1) + 1;
+  return groupRows(groups, last + 3).rows;
+};
+
+/** The largest value other than OPEN_END. */
+const findLast = (values: Int32Array): number => {
+  let last = -1;
+  for (let i = 0; i < values.length; i++) if (values[i] !== OPEN_END) last = Math.max(last, values[i]!);
+  return last;
 };
 
 /** Number of nodes that `addGivenOrder` needs besides the transactions. */
@@ -77,9 +60,14 @@ export const addGivenOrder = (
 ): void => {
   const { begin, end, link } = nodes;
   if (order === "process") {
-    previousOfProcess(committed).forEach((previous, txn) => {
-      if (previous >= 0) edges.add(end(previous), begin(txn));
-    });
+    const { txns, process, ended } = committed;
+    const latest = new Map<number, number>();
+    for (let txn = 0; txn < txns; txn++) {
+      const previous = latest.get(process[txn]!);
+      if (previous !== undefined) edges.add(end(previous), begin(txn));
+      // A transaction with an unknown outcome may take effect later, so it precedes nothing.
+      if (ended[txn] !== OPEN_END) latest.set(process[txn]!, txn);
+    }
   } else if (order === "realtime") {
     const { txn, before } = completionsOf(committed);
     txn.forEach((each, i) => {

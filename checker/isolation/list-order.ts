@@ -62,10 +62,12 @@ export const listOrder = (committed: Committed): Int32Array | null => {
   const order = new Int32Array(txns);
   let count = 0;
   const waiting: number[] = [];
-  for (const next of sortedBy(ended)) {
+  const byEnd = sortedBy(ended);
+  for (let i = 0; i < txns; i++) {
+    const next = byEnd[i]!;
     if (isPlaced[next] === 0) waiting.push(next);
     while (waiting.length > 0) {
-      const txn = waiting.at(-1)!;
+      const txn = waiting[waiting.length - 1]!;
       const before = missingBefore(txn);
       if (before >= 0) {
         // They must precede each other.

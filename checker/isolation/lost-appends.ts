@@ -6,24 +6,33 @@
  * none of them contains it. A last read from a stale replica looks the same.
  */
 
-import { OK, READ, type TxnHistory } from "../history/transaction-columns.js";
+import { OK, type TxnHistory } from "../history/transaction-columns.js";
 import type { LostAppends } from "./details.js";
 import type { Writers } from "./writers.js";
 
-export const countLostAppends = (history: TxnHistory, { writer }: Writers): LostAppends => {
+export const countLostAppends = (history: TxnHistory, { writer, mops }: Writers): LostAppends => {
   const { txnType, txnBegun, txnCompleted, mopKey, mopTarget, mopLength, lists, elementKey } = history;
   const lastBegun = new Int32Array(history.keys).fill(-1);
-  forEachRead(history, (txn, mop) => {
-    const key = mopKey[mop]!;
-    lastBegun[key] = Math.max(lastBegun[key]!, txnBegun[txn]!);
-  });
+  const { reads, txnOf } = mops;
+  for (let i = 0; i < reads.length; i++) {
+    const txn = txnOf[reads[i]!]!;
+    const key = mopKey[reads[i]!]!;
+    if (txnType[txn] === OK) lastBegun[key] = Math.max(lastBegun[key]!, txnBegun[txn]!);
+  }
+  // For each list, how much of it the last reads show.
+  const shown = new Int32Array(lists.length);
+  for (let i = 0; i < reads.length; i++) {
+    const mop = reads[i]!;
+    const list = mopTarget[mop]!;
+    if (txnCompleted[txnOf[mop]!]! < lastBegun[mopKey[mop]!]! || txnType[txnOf[mop]!] !== OK || list < 0) continue;
+    shown[list] = Math.max(shown[list]!, mopLength[mop]!);
+  }
   const isLeft = new Uint8Array(history.elements);
-  forEachRead(history, (txn, mop) => {
-    if (txnCompleted[txn]! < lastBegun[mopKey[mop]!]!) return;
-    const list = lists[mopTarget[mop]!] ?? [];
-    for (let i = 0; i < mopLength[mop]!; i++) isLeft[list[i]!] = 1;
+  lists.forEach((elements, list) => {
+    for (let i = 0; i < shown[list]!; i++) isLeft[elements[i]!] = 1;
   });
-  let [judged, lost] = [0, 0];
+  let judged = 0;
+  let lost = 0;
   for (let element = 0; element < history.elements; element++) {
     const txn = writer[element]!;
     if (txn < 0 || txnType[txn] !== OK || txnCompleted[txn]! >= lastBegun[elementKey[element]!]!) continue;
@@ -31,14 +40,4 @@ export const countLostAppends = (history: TxnHistory, { writer }: Writers): Lost
     if (isLeft[element] === 0) lost++;
   }
   return { judged, lost };
-};
-
-/** Calls `visit` for every read of a successful transaction. */
-const forEachRead = (history: TxnHistory, visit: (txn: number, mop: number) => void): void => {
-  const { txns, txnType, mopStart, mopCount, mopKind } = history;
-  for (let txn = 0; txn < txns; txn++) {
-    if (txnType[txn] !== OK) continue;
-    const start = mopStart[txn]!;
-    for (let mop = start; mop < start + mopCount[txn]!; mop++) if (mopKind[mop] === READ) visit(txn, mop);
-  }
 };

@@ -12,36 +12,35 @@ export interface WithoutOwnWrites {
   readonly missed: readonly number[];
 }
 
-export const withoutOwnWrites = (history: TxnHistory, { revisiting }: Writers): WithoutOwnWrites => {
-  const { txnType, mopStart, mopCount, mopKind, mopKey, mopTarget, keys, elements } = history;
-  const lists = history.workload === "list-append";
-  const mopLength = lists ? history.mopLength.slice() : history.mopLength;
+export const withoutOwnWrites = (history: TxnHistory, { mops }: Writers): WithoutOwnWrites => {
+  const { txnType, mopKind, mopKey, mopTarget, keys, elements, lists } = history;
+  const { revisits, txnOf, before } = mops;
+  const isList = history.workload === "list-append";
+  const mopLength = isList ? history.mopLength.slice() : history.mopLength;
   const missed: number[] = [];
   // For the current transaction: its latest write of each key and, for lists, the previous own element of each element.
   const latest = new Int32Array(keys);
-  const latestBy = new Int32Array(keys).fill(-1);
-  const before = new Int32Array(lists ? elements : 0);
-  for (const txn of revisiting) {
-    if (txnType[txn] !== OK) continue;
-    let misses = false;
-    for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
-      const [key, target] = [mopKey[mop]!, mopTarget[mop]!];
-      let own = latestBy[key] === txn ? latest[key]! : -1;
-      if (mopKind[mop] !== READ) {
-        if (lists) before[target] = own;
-        latest[key] = target;
-        latestBy[key] = txn;
-      } else if (!lists) {
-        misses ||= own >= 0 && own !== target;
-      } else if (own >= 0) {
-        const list = history.lists[target] ?? [];
-        let others = target < 0 ? 0 : mopLength[mop]!;
-        for (; own >= 0 && others > 0 && list[others - 1] === own; others--) own = before[own]!;
-        if (own < 0) mopLength[mop] = others;
-        else misses = true;
-      }
+  const appendedBefore = new Int32Array(isList ? elements : 0).fill(-1);
+  for (let i = 0; i < revisits.length; i++) {
+    const mop = revisits[i]!;
+    const txn = txnOf[mop]!;
+    const previous = before[mop]!;
+    const key = mopKey[mop]!;
+    if (mopKind[previous] !== READ) latest[key] = mopTarget[previous]!;
+    else if (before[previous]! < 0) latest[key] = -1;
+    let own = latest[key]!;
+    if (own < 0 || txnType[txn] !== OK) continue;
+    const target = mopTarget[mop]!;
+    if (mopKind[mop] !== READ) {
+      if (isList) appendedBefore[target] = own;
+      continue;
     }
-    if (misses) missed.push(txn);
+    if (isList) {
+      let others = mopLength[mop]!;
+      for (; own >= 0 && others > 0 && lists[target]![others - 1] === own; others--) own = appendedBefore[own]!;
+      if (own < 0) mopLength[mop] = others;
+    }
+    if ((isList ? own >= 0 : own !== target) && missed.at(-1) !== txn) missed.push(txn);
   }
   return { history: { ...history, mopLength }, missed };
 };

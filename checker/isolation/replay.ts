@@ -41,7 +41,7 @@ export const replay = (committed: Committed, level: Level, events: Int32Array): 
       current[key] = version;
     }
   }
-  return commits.every((time) => time >= 0) && respects(committed, level, began, commits);
+  return !commits.includes(-1) && respects(committed, level, began, commits);
 };
 
 /** Whether everything that the level's given order puts before a transaction had committed when it began. */

@@ -3,7 +3,7 @@
  * update).
  */
 
-import { FAIL, INFO, NOTHING, OK, READ, WRITE, type TxnHistory } from "../history/transaction-columns.js";
+import { FAIL, INFO, listRead, NOTHING, OK, READ, WRITE, type TxnHistory } from "../history/transaction-columns.js";
 import { type Findings, INITIAL } from "./finding.js";
 import { lastRead, type VersionLists } from "./version-lists.js";
 import type { Writers } from "./writers.js";
@@ -16,6 +16,7 @@ export const checkDirtyUpdates = (
   findings: Findings,
 ): void => {
   versions.order.forEach((order, key) => {
+    if (!order.some((element) => writers.failed[element]! >= 0)) return;
     let aborted = false;
     let txns: number[] = [];
     let elements: number[] = [];
@@ -52,46 +53,36 @@ export const checkDirtyUpdates = (
 };
 
 /** Committed transactions that read the same version of a key and then wrote the key. */
-export const checkLostUpdates = (history: TxnHistory, { revisiting }: Writers, findings: Findings): void => {
-  const { txnType, mopStart, mopCount, mopKind, mopKey, elements } = history;
+export const checkLostUpdates = (history: TxnHistory, { mops }: Writers, findings: Findings): void => {
+  const { txnType, mopKind, mopKey, elements } = history;
+  const { revisits, txnOf, before } = mops;
   const list = history.workload === "list-append";
   const branches = new Int32Array(history.keys);
   for (const key of history.listKey) branches[key] = branches[key]! + 1;
   // The first transaction that updated each version. Groups are created only if there is a second one.
   const first = new Int32Array(elements + history.keys).fill(-1);
   const groups = new Map<number | string, { key: number; version: number; txns: number[] }>();
-  const readHere = new Int32Array(history.keys).fill(-1);
-  const touched = new Int32Array(history.keys).fill(-1);
-  for (const txn of revisiting) {
-    if (txnType[txn] !== OK) continue;
-    for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
-      const key = mopKey[mop]!;
-      if (touched[key] !== txn) {
-        touched[key] = txn;
-        readHere[key] = mopKind[mop] === READ ? mop : -1;
-        continue;
-      }
-      const read = readHere[key]!;
-      if (mopKind[mop] !== WRITE || read < 0) continue;
-      readHere[key] = -1;
-      const version = list ? lastRead(history, read) : (history.mopTarget[read] ?? NOTHING);
-      const slot = version === INITIAL ? elements + key : version;
-      const several = list && branches[key]! > 1;
-      const name = several ? `${slot} ${JSON.stringify(listPrefix(history, read))}` : slot;
-      const group = groups.get(name);
-      if (group !== undefined) group.txns.push(txn);
-      else if (several) groups.set(name, { key, version, txns: [txn] });
-      else if (first[slot]! < 0) first[slot] = txn;
-      else groups.set(name, { key, version, txns: [first[slot]!, txn] });
-    }
+  for (let i = 0; i < revisits.length; i++) {
+    const mop = revisits[i]!;
+    const txn = txnOf[mop]!;
+    if (mopKind[mop] !== WRITE || txnType[txn] !== OK) continue;
+    // The first write of a key updates what the first read returned.
+    let read = before[mop]!;
+    while (mopKind[read] === READ && before[read]! >= 0) read = before[read]!;
+    if (mopKind[read] !== READ) continue;
+    const key = mopKey[mop]!;
+    const version = list ? lastRead(history, read) : (history.mopTarget[read] ?? NOTHING);
+    const slot = version === INITIAL ? elements + key : version;
+    // If reads of a key contradict each other, versions with the same last element may still differ.
+    const several = list && branches[key]! > 1;
+    const name = several ? `${slot} ${JSON.stringify(listRead(history, read))}` : slot;
+    const group = groups.get(name);
+    if (group !== undefined) group.txns.push(txn);
+    else if (several) groups.set(name, { key, version, txns: [txn] });
+    else if (first[slot]! < 0) first[slot] = txn;
+    else groups.set(name, { key, version, txns: [first[slot]!, txn] });
   }
   for (const group of groups.values()) {
     if (group.txns.length > 1) findings.add("lost-update", { is: "lost-update", ...group });
   }
-};
-
-/** If reads of a key contradict each other, versions with the same last element may still differ. */
-const listPrefix = (history: TxnHistory, mop: number): readonly number[] => {
-  const target = history.mopTarget[mop] ?? NOTHING;
-  return target < 0 ? [] : (history.lists[target] ?? []).slice(0, history.mopLength[mop]);
 };

@@ -6,7 +6,7 @@
  */
 
 import type { Json } from "../history/event.js";
-import { FAIL, NOTHING, WRITE, type TxnHistory } from "../history/transaction-columns.js";
+import { FAIL, type TxnHistory } from "../history/transaction-columns.js";
 import { INITIAL } from "./finding.js";
 import type { Writers } from "./writers.js";
 
@@ -31,23 +31,9 @@ export const versionLists = (
 ): VersionLists => {
   const valuesOf = (list: number): readonly Json[] =>
     lists[list]!.slice(0, observed[list]).map((element) => history.elementValue(element));
-  const { txns, txnType, mopStart, mopCount, mopKind, mopKey, mopTarget, mopLength, keys, lists, listKey } = history;
-  const observed = new Int32Array(lists.length);
-  const appends = new Int32Array(keys);
-  const only = new Int32Array(keys).fill(-1);
-  for (let txn = 0; txn < txns; txn++) {
-    if (txnType[txn] === FAIL) continue;
-    const start = mopStart[txn]!;
-    const end = start + mopCount[txn]!;
-    for (let mop = start; mop < end; mop++) {
-      const target = mopTarget[mop] ?? NOTHING;
-      const key = mopKey[mop]!;
-      if (mopKind[mop] === WRITE) {
-        appends[key] = appends[key]! + 1;
-        only[key] = target;
-      } else if (target >= 0 && mopLength[mop]! > observed[target]!) observed[target] = mopLength[mop]!;
-    }
-  }
+  const { keys, lists, listKey } = history;
+  const observed = findLongestReads(history, writers);
+  const onlyAppend = findOnlyAppends(history, writers);
   const longest = new Int32Array(keys).fill(-1);
   for (let list = 0; list < lists.length; list++) {
     const key = listKey[list]!;
@@ -59,12 +45,34 @@ export const versionLists = (
   const order: (readonly number[])[] = [];
   for (let key = 0; key < keys; key++) {
     const list = longest[key]!;
-    const single = only[key]!;
+    const single = onlyAppend[key]!;
     if (list >= 0) order.push(distinct(lists[list] ?? NO_ELEMENTS, observed[list]!, position));
-    else if (appends[key] === 1 && writers.writer[single]! >= 0) order.push(distinct([single], 1, position));
+    else if (single >= 0) order.push(distinct([single], 1, position));
     else order.push(NO_ELEMENTS);
   }
   return { order, position, observed };
+};
+
+const findLongestReads = ({ txnType, mopTarget, mopLength, lists }: TxnHistory, { mops }: Writers): Int32Array => {
+  const { reads, txnOf } = mops;
+  const longest = new Int32Array(lists.length);
+  for (let i = 0; i < reads.length; i++) {
+    const mop = reads[i]!;
+    const list = mopTarget[mop]!;
+    if (list >= 0 && txnType[txnOf[mop]!] !== FAIL) longest[list] = Math.max(longest[list]!, mopLength[mop]!);
+  }
+  return longest;
+};
+
+/** For each key, the element of its only append that did not fail; -1 if there is none, -2 if there are several. */
+const findOnlyAppends = ({ txnType, mopTarget, mopKey, keys }: TxnHistory, { mops }: Writers): Int32Array => {
+  const { writes, txnOf } = mops;
+  const only = new Int32Array(keys).fill(-1);
+  for (let i = 0; i < writes.length; i++) {
+    const mop = writes[i]!;
+    if (txnType[txnOf[mop]!] !== FAIL) only[mopKey[mop]!] = only[mopKey[mop]!] === -1 ? mopTarget[mop]! : -2;
+  }
+  return only;
 };
 
 /** Stores the positions of the first `count` elements, each at its first occurrence. */
@@ -88,6 +96,6 @@ export const previous = (lists: VersionLists, key: number, element: number): num
 
 /** The last element that a read of a list returned; INITIAL if the list was empty. */
 export const lastRead = (history: TxnHistory, mop: number): number => {
-  const list = history.mopTarget[mop] ?? NOTHING;
-  return list < 0 ? INITIAL : (history.lists[list]?.[history.mopLength[mop]! - 1] ?? INITIAL);
+  const length = history.mopLength[mop]!;
+  return length === 0 ? INITIAL : history.lists[history.mopTarget[mop]!]![length - 1]!;
 };

@@ -1,6 +1,6 @@
-/** Finds the writer of each element, and elements that their own writer overwrote. */
+/** Indexes the micro-operations of a history, and finds the writer of each element. */
 
-import { FAIL, OK, WRITE, type TxnHistory } from "../history/transaction-columns.js";
+import { FAIL, OK, READ, WRITE, type TxnHistory } from "../history/transaction-columns.js";
 
 export interface Writers {
   /** The transaction that wrote the element and did not fail, preferably an ok one; -1 if there is none. */
@@ -9,43 +9,85 @@ export interface Writers {
   readonly failed: Int32Array;
   /** The transaction that wrote it and then wrote the same key again; -1 if there is none. */
   readonly overwriter: Int32Array;
-  /** Transactions that access a key more than once. Others cannot contradict or overwrite themselves. */
-  readonly revisiting: readonly number[];
+  readonly mops: MopIndex;
+}
+
+/**
+ * Lists of micro-operations in the order of their transactions. A loop over such a list is several times faster than
+ * one that tests every micro-operation of every transaction, because the processor cannot predict those tests.
+ */
+export interface MopIndex {
+  readonly reads: Int32Array;
+  readonly writes: Int32Array;
+  /** Those on a key that their transaction used before. Only they can contradict or overwrite it. */
+  readonly revisits: Int32Array;
+  /** For each micro-operation: its transaction, and the previous one of that transaction on the same key or -1. */
+  readonly txnOf: Int32Array;
+  readonly before: Int32Array;
 }
 
 export const writersOf = (history: TxnHistory): Writers => {
-  const { txns, txnType, mopStart, mopCount, mopKind, mopKey, mopTarget, keys, elements } = history;
-  const writer = new Int32Array(elements).fill(-1);
-  const failed = new Int32Array(elements).fill(-1);
-  const overwriter = new Int32Array(elements).fill(-1);
-  const revisiting: number[] = [];
-  const visitedBy = new Int32Array(keys).fill(-1);
-  for (let txn = 0; txn < txns; txn++) {
-    const type = txnType[txn];
-    let revisits = false;
-    for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
-      const key = mopKey[mop]!;
-      revisits ||= visitedBy[key] === txn;
-      visitedBy[key] = txn;
-      if (mopKind[mop] !== WRITE) continue;
-      const element = mopTarget[mop]!;
-      if (type === FAIL) failed[element] = txn;
-      else if (type === OK || writer[element]! < 0) writer[element] = txn;
-    }
-    if (revisits) revisiting.push(txn);
-  }
-  // For each key, the latest write. It belongs to the current transaction if it is not before its start.
+  const column = (): Int32Array => new Int32Array(history.elements).fill(-1);
+  const writers = { writer: column(), failed: column(), overwriter: column(), mops: indexMops(history) };
+  findWriters(history, writers);
+  findOverwriters(history, writers);
+  return writers;
+};
+
+const indexMops = ({ txns, mopStart, mopCount, mopKind, mopKey, keys }: TxnHistory): MopIndex => {
+  // The unused ends of these arrays take no memory.
+  const reads = new Int32Array(mopKind.length);
+  const writes = new Int32Array(mopKind.length);
+  const revisits = new Int32Array(mopKind.length);
+  const txnOf = new Int32Array(mopKind.length);
+  const before = new Int32Array(mopKind.length);
   const latest = new Int32Array(keys).fill(-1);
-  for (const txn of revisiting) {
+  let readCount = 0;
+  let writeCount = 0;
+  let revisitCount = 0;
+  for (let txn = 0; txn < txns; txn++) {
     const start = mopStart[txn]!;
     const end = start + mopCount[txn]!;
     for (let mop = start; mop < end; mop++) {
-      if (mopKind[mop] !== WRITE) continue;
-      const key = mopKey[mop]!;
-      const before = latest[key]!;
-      latest[key] = mop;
-      if (before >= start && before < end) overwriter[mopTarget[before]!] = txn;
+      // Stored in both lists and counted in one, without a test: READ is 0 and WRITE is 1.
+      reads[readCount] = writes[writeCount] = mop;
+      readCount += WRITE - mopKind[mop]!;
+      writeCount += mopKind[mop]!;
+      txnOf[mop] = txn;
+      const other = latest[mopKey[mop]!]!;
+      latest[mopKey[mop]!] = mop;
+      before[mop] = -1;
+      if (other < start || other > mop) continue;
+      before[mop] = other;
+      revisits[revisitCount++] = mop;
     }
   }
-  return { writer, failed, overwriter, revisiting };
+  return {
+    reads: reads.subarray(0, readCount),
+    writes: writes.subarray(0, writeCount),
+    revisits: revisits.subarray(0, revisitCount),
+    txnOf,
+    before,
+  };
+};
+
+const findWriters = ({ txnType, mopTarget }: TxnHistory, { writer, failed, mops }: Writers): void => {
+  const { writes, txnOf } = mops;
+  for (let i = 0; i < writes.length; i++) {
+    const txn = txnOf[writes[i]!]!;
+    const element = mopTarget[writes[i]!]!;
+    if (txnType[txn] === FAIL) failed[element] = txn;
+    else if (txnType[txn] === OK || writer[element]! < 0) writer[element] = txn;
+  }
+};
+
+const findOverwriters = ({ mopKind, mopTarget }: TxnHistory, { overwriter, mops }: Writers): void => {
+  const { revisits, txnOf, before } = mops;
+  for (let i = 0; i < revisits.length; i++) {
+    const mop = revisits[i]!;
+    if (mopKind[mop] === READ) continue;
+    let write = before[mop]!;
+    while (write >= 0 && mopKind[write] === READ) write = before[write]!;
+    if (write >= 0) overwriter[mopTarget[write]!] = txnOf[mop]!;
+  }
 };

@@ -3,7 +3,7 @@
 import type { Json } from "../history/event.js";
 import type { History } from "../history/operation.js";
 import { columnsOf, NEVER, OK, type OperationColumns } from "../history/operation-columns.js";
-import { READ, WRITE } from "../history/transaction-columns.js";
+import { WRITE } from "../history/transaction-columns.js";
 import { overlapsAny, faultIntervals, mergeIntervals, type Interval } from "./fault-times.js";
 import type { Verdict } from "../verdict.js";
 import { parseMicroOps } from "../workload/written-once.js";
@@ -86,8 +86,10 @@ const transactionEffects = (
     return { reads: micro.some(([f]) => f === "r"), writes: micro.some(([f]) => f !== "r") };
   }
   const start = transactions.mopStart[txn]!;
-  const kinds = transactions.mopKind.subarray(start, start + transactions.mopCount[txn]!);
-  return { reads: kinds.includes(READ), writes: kinds.includes(WRITE) };
+  const count = transactions.mopCount[txn]!;
+  let writes = 0;
+  for (let mop = start; mop < start + count; mop++) writes += Number(transactions.mopKind[mop] === WRITE);
+  return { reads: writes < count, writes: writes > 0 };
 };
 
 const ERROR_LENGTH_MAX = 200;
