@@ -32,6 +32,11 @@ export class EdgeList {
     this.#to[this.#count++] = to;
   }
 
+  /** Edges are numbered in the order in which they were added. */
+  at(edge: number): readonly [from: number, to: number] {
+    return [this.#from[edge]!, this.#to[edge]!];
+  }
+
   forwards(nodes: number): Digraph {
     return sorted(nodes, this.#from, this.#to, this.#count);
   }
@@ -47,20 +52,28 @@ const sorted = (nodes: number, from: Int32Array, to: Int32Array, count: number):
   return { nodes, start, to: pickRows(to, rows, rows) };
 };
 
-/** Returns the nodes in topological order (Kahn's algorithm); null if there is a cycle. */
-export const topological = ({ nodes, start, to }: Digraph): Int32Array | null => {
-  const waiting = new Int32Array(nodes);
-  countRows(to, waiting);
-  const sequence = new Int32Array(nodes);
+/**
+ * Returns the nodes in topological order (Kahn's algorithm); null if there is a cycle. `more`: further edges of the
+ * first nodes, of which those to -1 are ignored.
+ */
+export const topological = (graph: Digraph, more: Digraph = NO_EDGES): Int32Array | null => {
+  const waiting = new Int32Array(graph.nodes);
+  countRows(graph.to, waiting);
+  countRows(more.to, waiting);
+  const sequence = new Int32Array(graph.nodes);
   let count = 0;
   for (let node = waiting.indexOf(0); node !== -1; node = waiting.indexOf(0, node + 1)) sequence[count++] = node;
-  for (let i = 0; i < count; i++) {
-    const node = sequence[i]!;
+  const release = ({ start, to }: Digraph, node: number): void => {
     for (let edge = start[node]!; edge < start[node + 1]!; edge++) {
       const next = to[edge]!;
-      waiting[next]!--;
-      if (waiting[next] === 0) sequence[count++] = next;
+      if (next >= 0 && waiting[next]!-- === 1) sequence[count++] = next;
     }
+  };
+  for (let i = 0; i < count; i++) {
+    release(graph, sequence[i]!);
+    if (sequence[i]! < more.nodes) release(more, sequence[i]!);
   }
-  return count === nodes ? sequence : null;
+  return count === graph.nodes ? sequence : null;
 };
+
+const NO_EDGES: Digraph = { nodes: 0, start: new Int32Array(1), to: new Int32Array(0) };

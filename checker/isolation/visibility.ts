@@ -10,9 +10,10 @@
  * each read is either correct or not.
  */
 
-import { type Digraph, EdgeList, topological } from "../graph/digraph.js";
+import { type EdgeList, topological } from "../graph/digraph.js";
 import type { Order } from "../graph/order.js";
 import { shortCycle } from "../graph/short-cycle.js";
+import { pickRows } from "../history/int-columns.js";
 import { requireCausal } from "./causal.js";
 import { type Committed, OPEN_END } from "./committed.js";
 import { CommonWriters } from "./common-writers.js";
@@ -34,153 +35,168 @@ export type SightOrder =
 
 export const findSightOrder = (committed: Committed, rule: SightRule, order: Order, workMax: number): SightOrder => {
   const found = new Requirements(committed);
-  if (rule === "monotonic") requireMonotonic(committed, found);
-  else if (rule === "atomic") requireAtomic(committed, order, found);
-  else if (rule === "causal" && !requireCausal(committed, order, found, workMax)) return { is: "out of budget" };
+  if (rule === "monotonic" || rule === "atomic") {
+    (committed.cumulative ? requireWholeAppends : requireWholeWrites)(committed, rule === "atomic", found);
+    if (rule === "atomic" && order === "process") requireOwnProcess(committed, found);
+    if (rule === "atomic" && order === "realtime") requireCompleted(committed, found);
+  } else if (rule === "causal" && !requireCausal(committed, order, found, workMax)) return { is: "out of budget" };
   if (found.contradiction !== null) return { is: "contradiction", txns: found.contradiction };
-  const graph = commitGraph(committed, order, rule !== "uncommitted", found);
-  const sequence = topological(graph);
-  if (sequence !== null) return { is: "order", txns: sequence.filter((node) => node < committed.txns) };
-  const cycle = shortCycle(graph);
-  const inside = cycle.filter((node) => node < committed.txns);
+  const { txns, readStart, readWriter } = committed;
+  const { edges } = found;
+  const nodes = txns + linksOf(committed, order);
+  addKnownOrder(committed, order, edges);
+  // Writers precede their readers. The reads are such a graph already, backwards.
+  const reads = rule === "uncommitted" ? undefined : { nodes: txns, start: readStart, to: readWriter };
+  const sequence = topological(edges.backwards(nodes), reads)?.reverse();
+  if (sequence !== undefined)
+    return { is: "order", txns: nodes === txns ? sequence : sequence.filter((node) => node < txns) };
+  for (let txn = 0; reads !== undefined && txn < txns; txn++) {
+    for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
+      if (readWriter[read]! >= 0) edges.add(readWriter[read]!, txn);
+    }
+  }
+  const inside = shortCycle(edges.forwards(nodes)).filter((node) => node < txns);
   return { is: "contradiction", txns: [...new Set([...inside, ...found.reasonsAmong(inside)])] };
 };
 
-/** After it saw one effect of a transaction, a transaction sees all of them. */
-const requireMonotonic = (committed: Committed, found: Requirements): void => {
-  const { txns, readStart, readKey, readVersion, readWriter, keys } = committed;
-  const common = committed.cumulative ? new CommonWriters(committed) : null;
-  // For each key that the current transaction reads later, the two earliest of these reads with different results.
-  const [next, second] = [new Int32Array(keys), new Int32Array(keys)];
-  const readBy = new Int32Array(keys).fill(-1);
-  const firstRead = new Int32Array(txns);
-  const seenBy = new Int32Array(txns).fill(-1);
+/**
+ * A transaction that saw one effect of another one sees all of them: in its later reads, or in all if `isAtomic`. For
+ * lists.
+ */
+const requireWholeAppends = (committed: Committed, isAtomic: boolean, found: Requirements): void => {
+  const { txns, readStart, readKey, readVersion } = committed;
+  const common = new CommonWriters(committed);
   for (let txn = 0; txn < txns; txn++) {
-    const [start, end] = [readStart[txn]!, readStart[txn + 1]!];
-    if (common !== null) {
-      for (let read = start; read < end; read++) {
-        for (let later = read + 1; later < end; later++) {
-          const missed = common.missedBy(readKey[read]!, readVersion[read]!, readKey[later]!, readVersion[later]!);
-          if (missed >= 0) found.contradiction ??= [missed, txn];
-        }
+    const end = readStart[txn + 1]!;
+    for (let read = readStart[txn]!; read < end; read++) {
+      for (let other = isAtomic ? readStart[txn]! : read + 1; other < end; other++) {
+        const missed = common.missedBy(readKey[read]!, readVersion[read]!, readKey[other]!, readVersion[other]!);
+        if (missed >= 0) found.contradiction ??= [missed, txn];
       }
-      continue;
     }
-    for (let read = start; read < end; read++) {
-      const writer = readWriter[read]!;
-      if (writer < 0 || seenBy[writer] === txn) continue;
-      seenBy[writer] = txn;
-      firstRead[writer] = read;
+  }
+};
+
+/** The same for registers. */
+const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requirements): void => {
+  const { txns, keys, readStart, readKey, readWriter, writeStart, writeKey, writeVersion } = committed;
+  // For each key, the first read of the current transaction that must see the writer. Then the next one with another result.
+  const first = new Int32Array(keys).fill(-1);
+  const second = new Int32Array(keys);
+  const firstReadFrom = new Int32Array(txns).fill(-1);
+  const addRead = (read: number, start: number): void => {
+    const key = readKey[read]!;
+    if (first[key]! < start) second[key] = -1;
+    else if (readWriter[first[key]!] !== readWriter[read]) second[key] = first[key]!;
+    first[key] = read;
+  };
+  const requireWrite = (writer: number, write: number, reader: number): void => {
+    const key = writeKey[write]!;
+    const read = readWriter[first[key]!] === writer ? second[key]! : first[key]!;
+    if (read >= 0) found.require(writeVersion[write]!, reader, read, writer);
+  };
+  for (const txn of findCandidates(committed)) {
+    const start = readStart[txn]!;
+    const end = readStart[txn + 1]!;
+    for (let read = end - 1; read >= start; read--) {
+      if (readWriter[read]! >= 0) firstReadFrom[readWriter[read]!] = read;
+      if (!isAtomic) continue;
+      addRead(read, start);
+      const other = second[readKey[read]!]!;
+      if (other >= 0) found.contradiction ??= [txn, readWriter[read]!, readWriter[other]!].filter((each) => each >= 0);
     }
     for (let read = end - 1; read >= start; read--) {
-      const [key, version, writer] = [readKey[read]!, readVersion[read]!, readWriter[read]!];
-      if (writer >= 0 && firstRead[writer] === read) {
-        eachCommonVersion(committed, writer, txn, readBy, (seen, other) => {
-          const later = readVersion[next[other]!] === seen ? second[other]! : next[other]!;
-          if (later >= 0) found.require(seen, txn, later);
-        });
+      const writer = readWriter[read]!;
+      if (writer >= 0 && firstReadFrom[writer] === read) {
+        // Iterates over the smaller set of keys.
+        if (writeStart[writer + 1]! - writeStart[writer]! <= 4 * (end - start)) {
+          for (let write = writeStart[writer]!; write < writeStart[writer + 1]!; write++) {
+            if (first[writeKey[write]!]! >= start) requireWrite(writer, write, txn);
+          }
+        } else {
+          for (let other = isAtomic ? start : read + 1; other < end; other++) {
+            const write = findWrite(committed, writer, readKey[other]!);
+            if (write >= 0) requireWrite(writer, write, txn);
+          }
+        }
       }
-      if (readBy[key] !== txn) {
-        readBy[key] = txn;
-        second[key] = -1;
-      } else if (readVersion[next[key]!] !== version) second[key] = next[key]!;
-      next[key] = read;
+      if (!isAtomic) addRead(read, start);
     }
   }
 };
 
-/** Visits each version that a transaction wrote to a marked key. Iterates over the smaller of both sets. */
-const eachCommonVersion = (
-  { writeStart, writeVersion, writeKey, versionStart, readStart, readKey }: Committed,
-  writer: number,
-  reader: number,
-  mark: Int32Array,
-  visit: (version: number, key: number) => void,
-): void => {
-  const [first, last] = [writeStart[writer]!, writeStart[writer + 1]!];
-  const [start, end] = [readStart[reader]!, readStart[reader + 1]!];
-  if (last - first <= 4 * (end - start)) {
-    for (let i = first; i < last; i++) {
-      const key = writeKey[i]!;
-      if (mark[key] === reader) visit(writeVersion[i]!, key);
-    }
-    return;
-  }
-  for (let read = start; read < end; read++) {
-    const key = readKey[read]!;
-    if (mark[key] !== reader) continue;
-    // Versions are numbered by key, so those of a transaction are ascending.
-    let [low, high] = [first, last];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (writeVersion[middle]! < versionStart[key]!) low = middle + 1;
-      else high = middle;
-    }
-    if (low < last && writeVersion[low]! < versionStart[key + 1]!) visit(writeVersion[low]!, key);
-  }
-};
+/** Larger transactions are not compared with their readers by `findCandidates`, which would take quadratic time. */
+const COMPARED_MAX = 32;
 
 /**
- * A transaction sees all effects of the transactions that it sees any effect of, and of those before it in the given
- * order.
+ * The transactions that may have seen only a part of another one, because they read its keys more than once. Most do not,
+ * and counting is several times faster than finding the reads.
  */
-const requireAtomic = (committed: Committed, order: Order, found: Requirements): void => {
-  const { txns, readStart, readKey, readVersion, readWriter, keys } = committed;
-  const common = committed.cumulative ? new CommonWriters(committed) : null;
-  const readAt = new Int32Array(keys);
-  const readBy = new Int32Array(keys).fill(-1);
-  const seenBy = new Int32Array(txns).fill(-1);
+const findCandidates = ({ txns, keys, readStart, readKey, readWriter, writeStart, writeKey }: Committed): number[] => {
+  const candidates: number[] = [];
+  const readsOf = new Int32Array(keys);
   for (let txn = 0; txn < txns; txn++) {
-    const [start, end] = [readStart[txn]!, readStart[txn + 1]!];
+    const start = readStart[txn]!;
+    const end = readStart[txn + 1]!;
+    for (let read = start; read < end; read++) readsOf[readKey[read]!]!++;
+    let further = 0;
     for (let read = start; read < end; read++) {
-      const key = readKey[read]!;
-      if (readBy[key] === txn && readVersion[readAt[key]!] !== readVersion[read]) {
-        found.contradiction ??= [txn, readWriter[readAt[key]!]!, readWriter[read]!].filter((each) => each >= 0);
-      }
-      readBy[key] = txn;
-      readAt[key] = read;
-    }
-    for (let read = start; read < end; read++) {
-      if (common !== null) {
-        for (let other = start; other < end; other++) {
-          const missed = common.missedBy(readKey[read]!, readVersion[read]!, readKey[other]!, readVersion[other]!);
-          if (missed >= 0) found.contradiction ??= [missed, txn];
-        }
-        continue;
-      }
       const writer = readWriter[read]!;
-      if (writer < 0 || seenBy[writer] === txn) continue;
-      seenBy[writer] = txn;
-      eachCommonVersion(committed, writer, txn, readBy, (seen, key) => found.require(seen, txn, readAt[key]!));
+      if (writer < 0) continue;
+      const last = writeStart[writer + 1]!;
+      let write = writeStart[writer]!;
+      if (last - write > COMPARED_MAX) further++;
+      else for (further--; write < last; write++) further += readsOf[writeKey[write]!]!;
     }
+    if (further > 0) candidates.push(txn);
+    for (let read = start; read < end; read++) readsOf[readKey[read]!] = 0;
   }
-  if (order === "process") requireOwnProcess(committed, found);
-  else if (order === "realtime") requireCompleted(committed, found);
+  return candidates;
 };
 
+/** The index of a transaction's write of a key; -1 if there is none. Its keys are ascending, like its versions. */
+const findWrite = ({ writeStart, writeKey }: Committed, writer: number, key: number): number => {
+  let low = writeStart[writer]!;
+  let high = writeStart[writer + 1]!;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (writeKey[middle] === key) return middle;
+    if (writeKey[middle]! < key) low = middle + 1;
+    else high = middle;
+  }
+  return -1;
+};
+
+/** A transaction sees what its process wrote before. */
 const requireOwnProcess = (committed: Committed, found: Requirements): void => {
-  const { process, ended, keys, readStart, readKey, writeStart, writeKey, writeVersion } = committed;
-  // For each key, the latest version that the current process wrote.
+  const { txns, keys, readKey, writeKey, writeVersion } = committed;
+  const order = sortedBy(committed.process);
+  // Sorted beforehand, because the loop would wait for each of these cache misses in turn.
+  const process = pickRows(committed.process, order);
+  const ended = pickRows(committed.ended, order);
+  const readStart = pickRows(committed.readStart, order);
+  const readEnd = pickRows(committed.readStart.subarray(1), order);
+  const writeStart = pickRows(committed.writeStart, order);
+  const writeEnd = pickRows(committed.writeStart.subarray(1), order);
+  // For each key, the latest version and the position of its writer in `order`.
   const latest = new Int32Array(keys);
-  const latestBy = new Int32Array(keys).fill(-1);
-  let turn = -1;
-  let current = -1;
-  for (const txn of sortedBy(process)) {
-    if (turn < 0 || process[txn] !== current) turn++;
-    current = process[txn]!;
-    for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
+  const latestAt = new Int32Array(keys).fill(-1);
+  let first = 0;
+  for (let at = 0; at < txns; at++) {
+    if (process[at] !== process[first]) first = at;
+    for (let read = readStart[at]!; read < readEnd[at]!; read++) {
       const key = readKey[read]!;
-      if (latestBy[key] === turn) found.require(latest[key]!, txn, read);
+      if (latestAt[key]! >= first) found.require(latest[key]!, order[at]!, read, order[latestAt[key]!]);
     }
-    if (ended[txn] === OPEN_END) continue;
-    for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) {
-      const key = writeKey[i]!;
-      latest[key] = writeVersion[i]!;
-      latestBy[key] = turn;
+    if (ended[at] === OPEN_END) continue;
+    for (let i = writeStart[at]!; i < writeEnd[at]!; i++) {
+      latest[writeKey[i]!] = writeVersion[i]!;
+      latestAt[writeKey[i]!] = at;
     }
   }
 };
 
+/** A transaction sees what had completed before it began. */
 const requireCompleted = (committed: Committed, found: Requirements): void => {
   const { begun, ended, cumulative, readStart, readKey, readVersion, versionWriter, versionStart, versionKey } =
     committed;
@@ -216,24 +232,15 @@ const requireCompleted = (committed: Committed, found: Requirements): void => {
   }
 };
 
-/** The graph of transactions that must commit before others. `reads`: includes that writers precede their readers. */
-const commitGraph = (committed: Committed, order: Order, reads: boolean, found: Requirements): Digraph => {
-  const { txns, keys, readStart, readWriter, versionStart, versionWriter, ordered } = committed;
-  const links = linksOf(committed, order);
-  const edges = new EdgeList(3 * txns + readWriter.length + versionWriter.length);
+/** Adds the given order, and that of the versions of lists. */
+const addKnownOrder = (committed: Committed, order: Order, edges: EdgeList): void => {
+  const { txns, keys, versionStart, versionWriter, ordered } = committed;
   const itself = (txn: number): number => txn;
   addGivenOrder(committed, order, { begin: itself, end: itself, link: txns }, edges);
-  for (let txn = 0; reads && txn < txns; txn++) {
-    for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
-      if (readWriter[read]! >= 0) edges.add(readWriter[read]!, txn);
-    }
-  }
   for (let key = 0; key < keys; key++) {
     const last = versionStart[key]! + ordered[key]! - 1;
     for (let version = versionStart[key]! + 1; ordered[key]! > 0 && version < versionStart[key + 1]!; version++) {
       edges.add(versionWriter[Math.min(version - 1, last)]!, versionWriter[version]!);
     }
   }
-  found.earlier.forEach((earlier, i) => edges.add(earlier, found.later[i]!));
-  return edges.forwards(txns + links);
 };
