@@ -480,8 +480,10 @@ class Search {
         });
       }
       // Another transaction committed this key in the meantime.
-      if (rule === "snapshot" && version >= 0 && this.#placeOf(version) > position[this.#events.begin(writer)]!)
+      if (rule === "snapshot" && version >= 0 && this.#placeOf(version) > position[this.#events.begin(writer)]!) {
         isExplained = false;
+        this.#choice(version, after);
+      }
       version = after;
     }
     if (version >= 0) this.#next[version] = -1;
