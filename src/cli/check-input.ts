@@ -1,5 +1,6 @@
 /** Describes the input of `kvtest check`: how it was interpreted, or why that is impossible. */
 
+import { Keys } from "../../checker/history/elements.js";
 import type { History } from "../../checker/history/operation.js";
 import { columnsOf } from "../../checker/history/operation-columns.js";
 import type { Format, ReadResult } from "../../checker/history/reader.js";
@@ -27,11 +28,10 @@ export const inputInWords = ({ format, what, notes, detected }: Input): string =
 
 export function describeOperations(history: History): string {
   const { count, process, keys, transactions } = columnsOf(history);
-  const clients = new Set<number>();
-  // Iterating over a typed array takes three times as long.
-  for (let row = 0; row < count; row++) clients.add(process[row]!);
+  const clients = new Keys();
+  for (let row = 0; row < count; row++) clients.intern(process[row]!);
   const of = transactions === null ? "operation" : "transaction";
-  return `${formatCount(count, of)} by ${formatCount(clients.size, "client")}${keys.length === 0 ? "" : ` on ${formatCount(keys.length, "key")}`}`;
+  return `${formatCount(count, of)} by ${formatCount(clients.names.length, "client")}${keys.length === 0 ? "" : ` on ${formatCount(keys.length, "key")}`}`;
 }
 
 /** @throws UsageError if the history does not have a key */

@@ -4,7 +4,7 @@
  */
 
 import type { Validity } from "../../checker/verdict.js";
-import { HostError } from "../cluster/remote-host.js";
+import { HostError } from "../cluster/host-error.js";
 
 export const EXIT = { valid: 0, invalid: 1, unknown: 2, usage: 254, crash: 255 } as const;
 

@@ -17,7 +17,8 @@ import {
 import type { Address } from "../client/connection.js";
 import type { NetworkKind } from "../client/network.js";
 import { errorMessage } from "../../checker/base/text.js";
-import { findOwnAddress, HostError, type RemoteHost } from "./remote-host.js";
+import { HostError } from "./host-error.js";
+import { findOwnAddress, type RemoteHost } from "./remote-host.js";
 
 export interface ClusterNetwork {
   /** The network faults that can be injected; null: none. */

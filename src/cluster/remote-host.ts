@@ -15,6 +15,7 @@ import { createInterface } from "node:readline";
 import { text as readAll } from "node:stream/consumers";
 import type { ProcessTarget } from "../../nemesis/index.js";
 import type { AgentCall, AgentReply, HostAgent, HostDescription } from "./host-agent.js";
+import { HostError } from "./host-error.js";
 import type { Host, NodeRunner } from "./local-host.js";
 import type { ReferenceHardware } from "./reference-hardware.js";
 
@@ -38,9 +39,6 @@ export interface RemoteHost extends Host, HostDescription {
   /** The host's wall clock minus that of this machine, ms, and half of the fastest round trip. */
   readonly clock: { readonly offsetMs: number; readonly errorMs: number };
 }
-
-/** A host that cannot be used, or was lost. */
-export class HostError extends Error {}
 
 /** `via`: the command that runs a program on the host `{}`. @throws AggregateError with a HostError for each host that failed */
 export async function connectHosts(names: readonly string[], via = SSH): Promise<readonly RemoteHost[]> {

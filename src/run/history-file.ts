@@ -3,7 +3,6 @@
 import { closeSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { createGunzip } from "node:zlib";
 import { HistoryReader, type ReadOptions, type ReadResult } from "../../checker/history/reader.js";
 import { UnpackedSize } from "../../checker/history/unpacked-size.js";
 import { isDirectory } from "./files.js";
@@ -87,7 +86,7 @@ async function* unpacked(source: AsyncIterable<Uint8Array> | Iterable<Uint8Array
   const whole = prefixed(head, chunks);
   if (begins(head, ZSTD)) yield* unzstd(whole, size);
   else if (begins(head, GZIP)) {
-    for await (const chunk of gunzipped(Readable.from(whole, { objectMode: false }))) {
+    for await (const chunk of await gunzipped(Readable.from(whole, { objectMode: false }))) {
       size.addUnpacked(chunk.length);
       yield chunk;
     }
@@ -105,7 +104,8 @@ async function* copied(
 }
 
 /** Also ends gunzip if the source fails, unlike `pipe`. */
-function gunzipped(source: Readable): AsyncIterable<Uint8Array> {
+async function gunzipped(source: Readable): Promise<AsyncIterable<Uint8Array>> {
+  const { createGunzip } = await import("node:zlib");
   const gunzip = createGunzip();
   source.on("error", (error) => gunzip.destroy(error));
   return source.pipe(gunzip);

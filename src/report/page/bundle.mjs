@@ -71,7 +71,6 @@ const programs = await build({
   platform: "node",
   format: "esm",
   target: "node20",
-  banner: REQUIRE,
   metafile: true,
   write: false,
   logLevel: "warning",
@@ -89,6 +88,7 @@ for (const { path, text } of programs.outputFiles) {
     if (source !== undefined) isConstant = hasOnlyConstants(source);
     return isConstant ? line.replace(/^var (?=(?:\w+|\[[\w, ]+\]) = )/, "const ") : line;
   });
+  if (text.includes("var __require =")) lines.splice(text.startsWith("#!") ? 1 : 0, 0, REQUIRE.js);
   writeFileSync(path, lines.join("\n"));
 }
 for (const name of readdirSync(fromRoot("dist/chunks")))
