@@ -8,6 +8,7 @@
 
 import type { Json } from "./event.js";
 import { ValueIds } from "./elements.js";
+import { accumulate } from "./int-columns.js";
 import { FAIL, INFO, NEVER, NO_KEY, OK, type OperationColumns } from "./operation-columns.js";
 import { addTo } from "../base/lists.js";
 
@@ -49,17 +50,59 @@ const KINDS: { readonly [f: string]: number } = { read: READ, write: WRITE, cas:
 /** Stands for a missing code. Codes of values are larger. */
 const ABSENT = -0x80000000;
 
+/** Numbers in a sorted access: the row, the codes of `from` and `to`, the invocation and the completion. */
+const WIDTH = 5;
+
 function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAccesses[] {
-  const { count, names, f, type, key, keys, value, result, values, invoked, completed } = columns;
-  const kinds = names.map((name) => (Object.hasOwn(KINDS, name) ? KINDS[name]! : FOREIGN));
-  const isPair = (row: number): boolean => values.lengthOf(value[row]!) === 2;
-  /** For each key (operations without a key first), the positions of its accesses and other rows. */
-  const next = new Int32Array(keys.length + 2);
+  const { names, keys, values } = columns;
+  const kinds = Uint8Array.from(names, (name) => (Object.hasOwn(KINDS, name) ? KINDS[name]! : FOREIGN));
+  const { order, starts, isAccess, failed, foreign } = classifyRows(columns, kinds);
+  const sorted = sortByKey(columns, kinds, isAccess, starts.slice());
+  const total = starts.at(-1)!;
+  const all = {
+    rows: new Int32Array(total),
+    from: new Int32Array(total),
+    to: new Int32Array(total),
+    start: new Float64Array(total),
+    end: new Float64Array(total),
+  };
+  const ids = new ValueIds();
+  const unpack = (first: number, last: number): void => {
+    const { rows, from, to, start, end } = all;
+    for (let at = first, i = WIDTH * first; at < last; at++, i += WIDTH) {
+      rows[at] = sorted[i]!;
+      from[at] = sorted[i + 1] === ABSENT ? NONE : ids.number(sorted[i + 1]!);
+      to[at] = sorted[i + 2] === ABSENT ? NONE : ids.number(sorted[i + 2]!);
+      start[at] = sorted[i + 3]!;
+      end[at] = sorted[i + 4] === NEVER ? Number.POSITIVE_INFINITY : sorted[i + 4]!;
+    }
+  };
+  return order.map((place) => {
+    const name = keys[place + NO_KEY] ?? null;
+    const [first, last] = [starts[place]!, starts[place + 1]!];
+    ids.restart(values.code(initial ?? columns.initial.get(name) ?? null));
+    unpack(first, last);
+    return {
+      key: name,
+      rows: all.rows.subarray(first, last),
+      from: all.from.subarray(first, last),
+      to: all.to.subarray(first, last),
+      start: all.start.subarray(first, last),
+      end: all.end.subarray(first, last),
+      codes: ids.codes(),
+      failed: failed.get(place) ?? [],
+      foreign: foreign.get(place) ?? [],
+    };
+  });
+}
+
+/** For each key (operations without a key first), finds where its accesses start, and its other rows. */
+function classifyRows({ count, f, type, key, keys, value, values }: OperationColumns, kinds: Uint8Array) {
+  const starts = new Int32Array(keys.length + 2);
   const order: number[] = [];
   const isKnown = new Uint8Array(keys.length + 1);
   const failed = new Map<number, number[]>();
   const foreign = new Map<number, number[]>();
-  /** For each row, whether it is an access. */
   const isAccess = new Uint8Array(count);
   for (let row = 0; row < count; row++) {
     const kind = kinds[f[row]!];
@@ -72,20 +115,23 @@ function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAcce
     const outcome = type[row];
     if (outcome === FAIL) {
       if (kind === WRITE || kind === CAS) addTo(failed, place, row);
-    } else if (kind === FOREIGN || (kind === CAS && !isPair(row))) addTo(foreign, place, row);
-    else if (kind !== READ || outcome === OK) {
+    } else if (kind === FOREIGN || (kind === CAS && values.lengthOf(value[row]!) !== 2)) addTo(foreign, place, row);
+    else if (outcome === OK || kind !== READ) {
       isAccess[row] = 1;
-      next[place + 1]!++;
+      starts[place + 1]!++;
     }
   }
-  for (let place = 0; place <= keys.length; place++) next[place + 1]! += next[place]!;
-  const starts = next.slice();
-  const total = next[keys.length + 1]!;
-  // Sorted by key in one array first: writing to one place per access instead of five takes half the time.
-  const sorted = new Int32Array(5 * total);
+  accumulate(starts);
+  return { order, starts, isAccess, failed, foreign };
+}
+
+/** Into one array: writing to one place per access instead of five takes half the time. */
+function sortByKey(columns: OperationColumns, kinds: Uint8Array, isAccess: Uint8Array, next: Int32Array): Int32Array {
+  const { count, f, type, key, value, result, values, invoked, completed } = columns;
+  const sorted = new Int32Array(WIDTH * next.at(-1)!);
   for (let row = 0; row < count; row++) {
     if (isAccess[row] === 0) continue;
-    const at = 5 * next[key[row]! - NO_KEY]!++;
+    const at = WIDTH * next[key[row]! - NO_KEY]!++;
     const kind = kinds[f[row]!];
     sorted[at] = row;
     sorted[at + 1] = kind === READ ? result[row]! : kind === CAS ? values.member(value[row]!, 0) : ABSENT;
@@ -93,34 +139,5 @@ function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAcce
     sorted[at + 3] = invoked[row]!;
     sorted[at + 4] = type[row] === INFO ? NEVER : completed[row]!;
   }
-  const rows = new Int32Array(total);
-  const from = new Int32Array(total);
-  const to = new Int32Array(total);
-  const start = new Float64Array(total);
-  const end = new Float64Array(total);
-  const ids = new ValueIds();
-  return order.map((place) => {
-    const name = keys[place + NO_KEY] ?? null;
-    const [first, last] = [starts[place]!, starts[place + 1]!];
-    ids.restart(values.code(initial ?? columns.initial.get(name) ?? null));
-    for (let at = first; at < last; at++) {
-      const [seen, made, completion] = [sorted[5 * at + 1]!, sorted[5 * at + 2]!, sorted[5 * at + 4]!];
-      rows[at] = sorted[5 * at]!;
-      from[at] = seen === ABSENT ? NONE : ids.number(seen);
-      to[at] = made === ABSENT ? NONE : ids.number(made);
-      start[at] = sorted[5 * at + 3]!;
-      end[at] = completion === NEVER ? Number.POSITIVE_INFINITY : completion;
-    }
-    return {
-      key: name,
-      rows: rows.subarray(first, last),
-      from: from.subarray(first, last),
-      to: to.subarray(first, last),
-      start: start.subarray(first, last),
-      end: end.subarray(first, last),
-      codes: ids.codes(),
-      failed: failed.get(place) ?? [],
-      foreign: foreign.get(place) ?? [],
-    };
-  });
+  return sorted;
 }

@@ -13,29 +13,33 @@ const LOOKS_PER_OPERATION = 30;
 
 /** Whether it found an order. */
 export function findsOrder(columns: RegisterNumbers): boolean {
-  const moments = momentsOf(columns);
-  return moments !== null && new Attempt(columns, moments).succeeds();
+  const n = columns.from.length;
+  const buffers = n <= REUSED_MAX ? REUSED : createBuffers(n);
+  const completed = sortCompletions(columns.end, buffers.byEnd);
+  if (completed === null) return false;
+  linkEvents(columns, markRelevant(columns), completed, buffers);
+  return new Attempt(columns, completed, buffers).succeeds();
 }
 
-/**
- * Invocations (position) and completions (position + n) in the order of their events. null if operations are open for
- * too long.
- */
-interface Moments {
-  readonly order: Int32Array;
-  /** Number of completed operations. */
-  readonly completed: number;
-}
+const createBuffers = (n: number) => ({
+  byEnd: new Int32Array(n),
+  next: new Int32Array(2 * n + 1),
+  previous: new Int32Array(2 * n + 1),
+  placed: new Int32Array(n),
+  before: new Int32Array(n),
+});
+type Buffers = ReturnType<typeof createBuffers>;
 
-function momentsOf(columns: RegisterNumbers): Moments | null {
-  const { start, end } = columns;
-  const n = start.length;
-  const keep = markRelevant(columns);
-  const byEnd = new Int32Array(n);
-  let [completed, left, kept] = [0, LOOKS_PER_OPERATION * n, 0];
-  for (let i = 0; i < n; i++) {
+/** Registers with up to this many operations share their buffers, because new memory takes as long as the check. */
+const REUSED_MAX = 4096;
+const REUSED = createBuffers(REUSED_MAX);
+
+/** Returns the number of completed operations; null if operations are open for too long. */
+function sortCompletions(end: Float64Array, byEnd: Int32Array): number | null {
+  let completed = 0;
+  let left = LOOKS_PER_OPERATION * end.length;
+  for (let i = 0; i < end.length; i++) {
     const until = end[i]!;
-    kept += keep[i]!;
     if (until === Number.POSITIVE_INFINITY) continue;
     // Insertion sort: the completions are almost sorted, because only concurrent operations are out of order.
     let at = completed++;
@@ -45,16 +49,24 @@ function momentsOf(columns: RegisterNumbers): Moments | null {
     }
     byEnd[at] = i;
   }
-  const order = new Int32Array(kept + completed);
-  let [at, ended] = [0, 0];
-  for (let i = 0; i < n; i++) {
-    for (; ended < completed && end[byEnd[ended]!]! < start[i]!; ended++) {
-      order[at++] = n + byEnd[ended]!;
-    }
-    if (keep[i] === 1) order[at++] = i;
+  return completed;
+}
+
+/** Links invocations (position) and completions (position + n) in the order of their events, as a ring with the head 2n. */
+function linkEvents({ start, end }: RegisterNumbers, keep: Uint8Array, completed: number, buffers: Buffers): void {
+  const { byEnd, next, previous } = buffers;
+  const n = start.length;
+  let last = 2 * n;
+  for (let begun = 0, ended = 0; begun < n || ended < completed; ) {
+    const isCompletion = begun === n || (ended < completed && end[byEnd[ended]!]! < start[begun]!);
+    const moment = isCompletion ? n + byEnd[ended++]! : begun++;
+    if (!isCompletion && keep[moment] === 0) continue;
+    next[last] = moment;
+    previous[moment] = last;
+    last = moment;
   }
-  for (; ended < completed; ended++) order[at++] = n + byEnd[ended]!;
-  return { order, completed };
+  next[last] = 2 * n;
+  previous[2 * n] = last;
 }
 
 /** The events as a linked list. An operation is removed when it is placed, and inserted again when that is undone. */
@@ -76,24 +88,16 @@ class Attempt {
   #owed: number;
   #looks: number;
 
-  constructor({ from, to, end }: RegisterNumbers, { order, completed }: Moments) {
-    [this.#from, this.#to, this.#end] = [from, to, end];
+  constructor({ from, to, end }: RegisterNumbers, completed: number, buffers: Buffers) {
+    this.#from = from;
+    this.#to = to;
+    this.#end = end;
     const n = (this.#n = from.length);
     this.#head = 2 * n;
-    this.#next = new Int32Array(2 * n + 1);
-    this.#previous = new Int32Array(2 * n + 1);
-    let last = this.#head;
-    // An index loop, because iterating over a typed array is slow until it is optimized, and most of these are short.
-    for (let at = 0; at < order.length; at++) {
-      const moment = order[at]!;
-      this.#next[last] = moment;
-      this.#previous[moment] = last;
-      last = moment;
-    }
-    this.#next[last] = this.#head;
-    this.#previous[this.#head] = last;
-    this.#placed = new Int32Array(n);
-    this.#before = new Int32Array(n);
+    this.#next = buffers.next;
+    this.#previous = buffers.previous;
+    this.#placed = buffers.placed;
+    this.#before = buffers.before;
     this.#owed = completed;
     this.#looks = LOOKS_PER_OPERATION * n;
   }

@@ -10,6 +10,7 @@ import type { Json } from "../history/event.js";
 import { accessesByKey, INITIAL_ID, type KeyAccesses, NONE } from "../history/accesses.js";
 import type { Operation } from "../history/operation.js";
 import type { OperationColumns } from "../history/operation-columns.js";
+import { addTo } from "../base/lists.js";
 
 export { NONE };
 /** The number of the initial value. */
@@ -41,7 +42,9 @@ export const registersIn = (columns: OperationColumns, initial?: Json): Register
 function removeEmptyChanges(accesses: KeyAccesses): KeyAccesses {
   const { from, to, end } = accesses;
   const isEmpty = (i: number): boolean => from[i] === to[i];
-  if (!to.some((_, i) => isEmpty(i))) return accesses;
+  let first = 0;
+  while (first < to.length && from[first] !== to[first]) first++;
+  if (first === to.length) return accesses;
   const kept = Int32Array.from(to.keys()).filter((i) => !isEmpty(i) || end[i] !== Number.POSITIVE_INFINITY);
   return {
     ...accesses,
@@ -102,27 +105,32 @@ class ColumnRegister implements RegisterHistory {
 export function markRelevant(history: RegisterNumbers): Uint8Array {
   const { from, to, end, valueCount } = history;
   const keep = new Uint8Array(from.length).fill(1);
-  const observed = new Uint8Array(valueCount);
-  const uncertain: number[][] = [];
-  const open: number[] = [];
-  const observe = (value: number): void => {
-    if (value === NONE || observed[value] === 1) return;
-    observed[value] = 1;
-    open.push(value);
-  };
+  /** By value + 1, so that NONE needs no test. */
+  const observed = new Uint8Array(valueCount + 1);
+  const uncertain = new Map<number, number[]>();
   for (let i = 0; i < from.length; i++) {
-    if (end[i] !== Number.POSITIVE_INFINITY) {
-      observe(from[i]!);
-    } else {
+    if (end[i] !== Number.POSITIVE_INFINITY) observed[from[i]! + 1] = 1;
+    else {
       keep[i] = 0;
-      (uncertain[to[i]!] ??= []).push(i);
+      if (to[i] !== NONE) addTo(uncertain, to[i]!, i);
     }
   }
-  for (let value = open.pop(); value !== undefined; value = open.pop()) {
-    for (const i of uncertain[value] ?? []) {
-      keep[i] = 1;
-      observe(from[i]!);
-    }
-  }
+  keepObserved(from, uncertain, { observed, keep });
   return keep;
+}
+
+/** `uncertain`: the operations with an unknown outcome, by the values that they write. */
+function keepObserved(
+  from: Int32Array,
+  uncertain: ReadonlyMap<number, readonly number[]>,
+  { observed, keep }: { readonly observed: Uint8Array; readonly keep: Uint8Array },
+): void {
+  const values = new Set([...uncertain.keys()].filter((value) => observed[value + 1] === 1));
+  // Iteration over a set includes values that are added meanwhile.
+  for (const value of values) {
+    for (const i of uncertain.get(value) ?? []) {
+      keep[i] = 1;
+      values.add(from[i]!);
+    }
+  }
 }
