@@ -6,6 +6,9 @@
 
 import { Ints, widened } from "./growable.js";
 
+/** 0, -1, 1, -2, ... become 0, 1, 2, 3, ... */
+const placeOf = (code: number): number => ((code << 1) ^ (code >> 31)) >>> 0;
+
 /** Maps codes of values to numbers: in an array for small codes, in a map for others. */
 export class CodeNumbers {
   #near = new Int32Array(64).fill(-1);
@@ -13,13 +16,13 @@ export class CodeNumbers {
 
   /** -1 if the code has no number. */
   get(code: number): number {
-    const place = code >= 0 ? 2 * code : -2 * code - 1;
+    const place = placeOf(code);
     if (place < this.#near.length) return this.#near[place]!;
     return this.#far.get(code) ?? -1;
   }
 
   set(code: number, number: number): void {
-    const place = code >= 0 ? 2 * code : -2 * code - 1;
+    const place = placeOf(code);
     if (place >= 4 * this.#near.length) {
       this.#far.set(code, number);
       return;
@@ -33,7 +36,7 @@ export class CodeNumbers {
     const near = new Int32Array(Math.max(2 * this.#near.length, place + 1)).fill(-1);
     this.#near = widened(this.#near, near);
     for (const [code, number] of this.#far) {
-      if ((code >= 0 ? 2 * code : -2 * code - 1) >= near.length) continue;
+      if (placeOf(code) >= near.length) continue;
       this.#far.delete(code);
       this.set(code, number);
     }

@@ -125,9 +125,15 @@ export class HistoryBuilder {
   readonly #processes = new Keys();
   readonly #numbers = new Ints();
   readonly #doing = new Ints();
+  /** For each process, the codes of f and key in its latest invocation. */
+  readonly #invokedF: number[] = [];
+  readonly #invokedKey: number[] = [];
   readonly #unnumbered: (string | null)[] = [];
   readonly #names = new CodeNumbers();
+  /** What the results of operations mean, by the numbers of their names. */
+  readonly #meanings: { readonly isStoring: boolean; readonly isRefusable: boolean; readonly isRead: boolean }[] = [];
   readonly #keys = new CodeNumbers();
+  readonly #nodes = new CodeNumbers();
   readonly #nemesis: NemesisEvent[] = [];
   readonly #skipped = new Map<string, number>();
   #events = 0;
@@ -174,7 +180,10 @@ export class HistoryBuilder {
     const event = this.#events++;
     if (this.#observer === null) this.table.lines.push(record.line);
     if (event >= EVENTS_MAX) throw new RangeError(`more than ${EVENTS_MAX} events`);
-    this.#checkOrder(record, event);
+    if (this.#hasIndex && this.#hasTime && record.index === this.#nextIndex && record.time >= this.#time) {
+      this.#nextIndex++;
+      this.#time = record.time;
+    } else this.#checkOrder(record, event);
     const { process, type } = record;
     if (process === NEMESIS) {
       this.#nemesis.push(this.#nemesisEvent(record, event));
@@ -373,7 +382,11 @@ export class HistoryBuilder {
       return -1;
     }
     const slot = this.#processes.intern(process);
-    if (slot < this.#doing.length) return slot;
+    return slot < this.#doing.length ? slot : this.#addProcess(record, slot);
+  }
+
+  #addProcess(record: HistoryRecord, slot: number): number {
+    const { process } = record;
     const value = this.#values.value(process);
     const isNumber = process >= 0 || (typeof value === "string" && /^\d{1,9}$/.test(value));
     if (!isNumber && typeof value !== "string" && !(typeof value === "number" && Number.isInteger(value))) {
@@ -460,6 +473,8 @@ export class HistoryBuilder {
     if (row === -1) row = this.table.add(process, f, key, value, event, this.#time);
     else this.table.set(row, process, f, key, value, event, this.#time);
     this.#doing.buffer[slot] = row;
+    this.#invokedF[slot] = record.f;
+    this.#invokedKey[slot] = record.key;
     this.#observer?.begin(row);
     if (record.node !== ABSENT) this.#setNode(row, record.node);
     if (record.isTransaction) this.#addTransaction(record, row);
@@ -478,7 +493,8 @@ export class HistoryBuilder {
     }
     this.#doing.buffer[slot] = type === INFO_WORD ? RETIRED : IDLE;
     const isTransaction = table.transaction.length > row && table.transaction.buffer[row] !== -1;
-    if (!isTransaction && !this.#matches(record, row)) return;
+    const isRepeated = record.f === this.#invokedF[slot] && record.key === this.#invokedKey[slot];
+    if (!isTransaction && !isRepeated && !this.#matches(record, row)) return;
     table.type[row] = type === OK_WORD ? OK : type === FAIL_WORD ? FAIL : INFO;
     table.completed[row] = event;
     table.completedTime[row] = this.#time;
@@ -506,13 +522,13 @@ export class HistoryBuilder {
   /** The result of an operation may say what it wrote, or that it did not happen. */
   #interpretResult(record: HistoryRecord, row: number, result: number): void {
     const { table } = this;
-    const name = table.names.names[table.f[row]!]!;
+    const { isStoring, isRefusable, isRead } = this.#meanings[table.f[row]!]!;
     const argument = table.value[row];
     // Words such as ok and true have the codes up to ADD.
     const isValue = record.value >= 0 || (record.value < ADD && record.value !== ABSENT);
-    if (argument === NULL && isValue && STORING.has(name)) table.value[row] = record.value;
-    if (result === FALSE && argument !== FALSE && REFUSABLE.has(name)) table.type[row] = FAIL;
-    if (result === ABSENT && (name === "read" || name === "get"))
+    if (isStoring && argument === NULL && isValue) table.value[row] = record.value;
+    if (result === FALSE && argument !== FALSE && isRefusable) table.type[row] = FAIL;
+    if (result === ABSENT && isRead)
       this.#wrong(record, '"value" is missing: what did this read return? (null for nothing)');
   }
 
@@ -552,7 +568,10 @@ export class HistoryBuilder {
   #nameOf(record: HistoryRecord): number {
     const code = record.isTransaction ? TXN : record.f;
     const known = this.#names.get(code);
-    if (known !== -1) return known;
+    return known === -1 ? this.#addName(record, code) : known;
+  }
+
+  #addName(record: HistoryRecord, code: number): number {
     const value = code === ABSENT ? null : this.#values.value(code);
     // `Put`, `PUT` and `:put` are put.
     const name =
@@ -564,6 +583,11 @@ export class HistoryBuilder {
     }
     const number = this.table.names.number(name);
     this.#names.set(code, number);
+    this.#meanings[number] = {
+      isStoring: STORING.has(name),
+      isRefusable: REFUSABLE.has(name),
+      isRead: name === "read" || name === "get",
+    };
     return number;
   }
 
@@ -571,7 +595,10 @@ export class HistoryBuilder {
     const code = record.key;
     if (code === ABSENT || code === NULL) return NO_KEY;
     const known = this.#keys.get(code);
-    if (known !== -1) return known;
+    return known === -1 ? this.#addKey(record, code) : known;
+  }
+
+  #addKey(record: HistoryRecord, code: number): number {
     const value = this.#values.value(code);
     if (typeof value === "object" && this.#values.lengthOf(code) === -1) {
       this.#wrong(record, `"key" is ${this.#shown(code)} (expected a string or a number)`);
@@ -583,8 +610,12 @@ export class HistoryBuilder {
   }
 
   #setNode(row: number, code: number): void {
-    const node = this.#values.value(code);
-    if (typeof node === "string") this.table.setNode(row, node);
+    if (this.#nodes.get(code) === -1) {
+      const node = this.#values.value(code);
+      if (typeof node !== "string") return;
+      this.#nodes.set(code, this.table.nodes.number(node));
+    }
+    this.table.setNode(row, this.#nodes.get(code));
   }
 
   #placeOf(event: number): string {

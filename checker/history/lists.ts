@@ -31,7 +31,8 @@ export class Lists {
     let last = -1;
     for (let tried = 0; list >= 0 && tried < BRANCHES_TRIED_MAX; tried++) {
       if (this.#extend(list, codes, count)) return list;
-      [last, list] = [list, this.#next.buffer[list]!];
+      last = list;
+      list = this.#next.buffer[list]!;
     }
     const added = this.elements.length;
     this.elements.push([]);

@@ -216,7 +216,7 @@ export function columnsFrom(operations: readonly Operation[]): OperationColumns 
     builder.result[row] = values.code(op.result);
     builder.completed[row] = op.completed ?? NEVER;
     builder.completedTime[row] = op.completedTime ?? 0;
-    if (op.node !== null) builder.setNode(row, op.node);
+    if (op.node !== null) builder.setNode(row, builder.nodes.number(op.node));
     if (op.error !== null) builder.errors.set(row, op.error);
     if (op.siblings !== null) builder.siblings.set(row, values.code(op.siblings));
   }
@@ -277,9 +277,9 @@ export class OperationTable {
     return this.columns().operation(row);
   }
 
-  setNode(row: number, node: string): void {
+  setNode(row: number, node: number): void {
     while (this.node.length <= row) this.node.push(NO_NODE);
-    this.node.buffer[row] = this.nodes.number(node);
+    this.node.buffer[row] = node;
   }
 
   setTransaction(row: number, transaction: number): void {

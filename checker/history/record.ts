@@ -9,7 +9,7 @@
 import type { MicroOperations } from "./micro-operations.js";
 import { CLOSE_MAP, HASH, OPEN_MAP, type Origin, QUOTE as QUOTATION_MARK, type Scanner } from "./scanner.js";
 import { typeNamed } from "./outcome.js";
-import { INFO_WORD, TXN } from "./values.js";
+import { INFO_WORD, NULL, TXN } from "./values.js";
 
 /** Code of a missing field. */
 export const ABSENT = -0x80000000;
@@ -142,6 +142,7 @@ const ZERO = 0x30;
 const ZEROS = 0x30303030;
 const QUOTE = 0x22 ^ ZERO;
 const COMMA = 0x2c ^ ZERO;
+const NULL_WORD = 0x6c6c756e ^ ZEROS;
 const CLOSE = 0x7d ^ ZERO;
 /** Integers with at most this many digits fit into a code, and times into a number. */
 const CODE_DIGITS = 9;
@@ -231,7 +232,7 @@ export class RecordReader {
 
   /**
    * The hottest loop of the reader. It handles members that follow each other as before, and values that are short
-   * integers, times or strings. Everything else goes through `#otherMember` and `#otherValue`.
+   * integers, times, strings or null. Everything else goes through `#otherMember` and `#otherValue`.
    */
   #members(): void {
     const scanner = this.#scanner;
@@ -283,6 +284,10 @@ export class RecordReader {
         scanner.at = at;
         record.set(field, scanner.string());
         at = scanner.at;
+        end = bytes[at]! ^ ZERO;
+      } else if (word === NULL_WORD && field < TIME && !scanner.isEdn) {
+        record.set(field, NULL);
+        at += 4;
         end = bytes[at]! ^ ZERO;
       }
       if (end === COMMA) continue;

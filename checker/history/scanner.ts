@@ -6,8 +6,8 @@
  * ignored.
  */
 
-import { Ints } from "./growable.js";
-import { decodeUtf8, encodeUtf8 } from "./utf8.js";
+import { Bytes, Ints } from "./growable.js";
+import { appendUtf8, decodeUtf8 } from "./utf8.js";
 import { FALSE, NULL, TEXT_HASH, TRUE, type Values } from "./values.js";
 
 export const QUOTE = 0x22;
@@ -37,7 +37,7 @@ export class Incomplete extends Error {}
 const INCOMPLETE = new Incomplete("the text ends before the value does");
 
 /** Number of zeros after the text. Every loop ends at the first one, and known text can be compared without the end. */
-export const PADDING = 64;
+export const PADDING = 24;
 
 /** Limit for the recursion. */
 const DEPTH_MAX = 100;
@@ -58,8 +58,8 @@ export class Scanner {
   readonly #short = new Int32Array(3 << SHORT_BITS);
   readonly #codes = new Ints(256);
   #depth = 0;
-  /** Buffer for converting a keyword to a JSON string. */
-  #quoted = new Uint8Array(64);
+  /** Buffers for `within` that are not in use. */
+  readonly #spare: { readonly text: Bytes; view: DataView<ArrayBuffer> }[] = [];
 
   constructor(values: Values) {
     this.values = values;
@@ -67,21 +67,31 @@ export class Scanner {
 
   /** Reads from another, complete text, and then returns to the previous position. */
   within<Result>(text: string, read: () => Result): Result {
-    const { bytes, at, end, line } = this;
-    const encoded = encodeUtf8(`${text}${"\0".repeat(PADDING)}`);
-    this.open(encoded, encoded.length - PADDING);
+    const { bytes, view, at, end, line } = this;
+    const spare = this.#spare.pop() ?? { text: new Bytes(), view: new DataView(new ArrayBuffer(0)) };
+    const encoded = spare.text;
+    encoded.length = 0;
+    appendUtf8(text, encoded);
+    const { length } = encoded;
+    for (let i = 0; i < PADDING; i++) encoded.push(0);
+    if (spare.view.byteLength !== encoded.buffer.length) spare.view = new DataView(encoded.buffer.buffer);
+    this.open(encoded.buffer, length, spare.view);
     try {
       return read();
     } finally {
-      this.open(bytes, end);
-      [this.at, this.line] = [at, line];
+      this.#spare.push(spare);
+      this.open(bytes, end, view);
+      this.at = at;
+      this.line = line;
     }
   }
 
-  /** Starts reading `bytes[0..end-1]`, which must be followed by `PADDING` zeros. */
-  open(bytes: Uint8Array, end: number): void {
-    if (bytes !== this.bytes) this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    [this.bytes, this.at, this.end] = [bytes, 0, end];
+  /** Starts reading `bytes[0..end-1]`, which must be followed by `PADDING` zeros. `view`: of the same bytes. */
+  open(bytes: Uint8Array, end: number, view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)): void {
+    this.bytes = bytes;
+    this.view = view;
+    this.at = 0;
+    this.end = end;
     this.reset();
   }
 
@@ -93,6 +103,12 @@ export class Scanner {
 
   /** Skips white space and comments. Returns the next byte, 0 at the end. */
   next(): number {
+    const byte = this.bytes[this.at]!;
+    // Short, so that it is inlined.
+    return byte > 0x20 && !this.isEdn ? byte : this.#skipSpace();
+  }
+
+  #skipSpace(): number {
     const bytes = this.bytes;
     for (;;) {
       const byte = bytes[this.at]!;
@@ -134,7 +150,7 @@ export class Scanner {
       let value = first - ZERO;
       let byte = bytes[at]!;
       while (byte >= ZERO && byte <= NINE) {
-        value = value * 10 + (byte - ZERO);
+        value = (value * 10 + (byte - ZERO)) | 0;
         byte = bytes[++at]!;
       }
       const digits = at - start;
@@ -352,9 +368,13 @@ export class Scanner {
   }
 
   #symbol(): number {
+    if ((this.view.getInt32(this.at, true) & 0xffffff) === NIL_TEXT && isDelimiter(this.bytes[this.at + 3]!)) {
+      this.at += 3;
+      return NULL;
+    }
     const code = this.#named("");
     const value = this.values.value(code);
-    return value === "nil" ? NULL : value === "true" ? TRUE : value === "false" ? FALSE : code;
+    return value === "true" ? TRUE : value === "false" ? FALSE : code;
   }
 
   /** Reads a token as a string. */
@@ -362,25 +382,27 @@ export class Scanner {
     const bytes = this.bytes;
     const start = this.at;
     let at = start;
-    while (!isDelimiter(bytes[at]!)) at++;
+    let hash = TEXT_HASH;
+    let isPlain = 1;
+    for (let byte = bytes[at]!; !isDelimiter(byte); byte = bytes[++at]!) {
+      hash = Math.imul(hash ^ byte, 0x01000193);
+      isPlain &= IS_PLAIN[byte]!;
+    }
     if (at === start) {
       const found = bytes[at] === 0 ? "end" : String.fromCharCode(bytes[at]!);
       this.fail(prefix === "" ? `unexpected ${found}` : "a keyword has no name");
     }
     // Within a form, the last token is followed by a bracket, so the token is complete only if something follows.
     this.at = at;
-    if (this.#quoted.length < at - start + 2) this.#quoted = new Uint8Array(2 * (at - start + 2));
-    const quoted = this.#quoted;
-    quoted[0] = QUOTE;
-    let plain = true;
-    for (let i = start; i < at; i++) {
-      const byte = bytes[i]!;
-      quoted[1 + i - start] = byte;
-      plain &&= byte < 0x80 && byte !== BACKSLASH;
-    }
-    quoted[1 + at - start] = QUOTE;
-    if (plain) return this.values.ofText(quoted, 0, at - start + 2);
-    return this.values.code(decodeUtf8(bytes, start, at));
+    if (isPlain === 0 || start === 0) return this.values.code(decodeUtf8(bytes, start, at));
+    // Strings are stored with their quotes. Borrowing the neighbouring bytes for them saves a copy.
+    const before = bytes[start - 1]!;
+    const after = bytes[at]!;
+    bytes[start - 1] = bytes[at] = QUOTE;
+    const code = this.values.ofHashedText(bytes, start - 1, at + 1, hash);
+    bytes[start - 1] = before;
+    bytes[at] = after;
+    return code;
   }
 
   /** Reads `#{set}`, or a tag and its form. */
@@ -449,16 +471,17 @@ const HIGH_DIGITS = 9;
 /** Numbers with at most this many digits are exact in a double. */
 const EXACT_DIGITS = 15;
 
-/** `null`, as four bytes. */
+/** The bytes of `nil` and `null`. */
+const NIL_TEXT = 0x6c696e;
 const NULL_TEXT = 0x6c6c756e;
-const SHORT_BITS = 12;
+const SHORT_BITS = 14;
 
 /** The highest bit of the first quote in four bytes; 0 if there is none. */
-function firstQuote(bytes: number): number {
+const firstQuote = (bytes: number): number => {
   const zeros = bytes ^ 0x22222222;
   const found = (zeros - 0x01010101) & ~zeros & 0x80808080;
   return found & -found;
-}
+};
 
 /** For each byte, 1 if it can occur in a string without special handling. */
 const IS_PLAIN = Uint8Array.from({ length: 256 }, (_, byte) =>
@@ -467,18 +490,11 @@ const IS_PLAIN = Uint8Array.from({ length: 256 }, (_, byte) =>
 
 const CHARACTERS: { readonly [name: string]: string } = { newline: "\n", return: "\r", space: " ", tab: "\t" };
 
+const IS_DELIMITER = Uint8Array.from({ length: 256 }, (_, byte) =>
+  byte <= 0x20 || ',;"[]{}()'.includes(String.fromCharCode(byte)) ? 1 : 0,
+);
 /** Whether a byte ends a number, a keyword or a symbol. */
-const isDelimiter = (byte: number): boolean =>
-  byte <= 0x20 ||
-  byte === COMMA ||
-  byte === CLOSE_LIST ||
-  byte === CLOSE_MAP ||
-  byte === CLOSE_ROUND ||
-  byte === QUOTE ||
-  byte === SEMICOLON ||
-  byte === OPEN_LIST ||
-  byte === OPEN_MAP ||
-  byte === OPEN_ROUND;
+const isDelimiter = (byte: number): boolean => IS_DELIMITER[byte] !== 0;
 
 /** Integers in ascending order, then the others in their original order, so that a set always gives the same list. */
 const byCode = (a: number, b: number): number => (a < 0 ? 1 : 0) - (b < 0 ? 1 : 0) || Math.abs(a) - Math.abs(b);

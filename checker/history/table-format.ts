@@ -14,6 +14,7 @@ import { decodeUtf8 } from "./utf8.js";
 import { NULL } from "./values.js";
 
 const SEPARATORS = ["\t", ",", ";"];
+const KNOWN_MAX = 10_000;
 
 export class TableFormat implements FormatReader {
   readonly notes: string[] = [];
@@ -21,6 +22,8 @@ export class TableFormat implements FormatReader {
   readonly #input: Input;
   readonly #names: Columns;
   readonly #calls: CallTable;
+  /** The codes of the first cells. Names of operations and keys are among them, and repeat. */
+  readonly #known = new Map<string, number>();
   #separator = ",";
   #fields: readonly (Field | null)[] | null = null;
 
@@ -67,11 +70,13 @@ export class TableFormat implements FormatReader {
     const { record } = records;
     record.clear();
     record.line = scanner.line;
-    for (const [place, cell] of cells.entries()) {
+    for (let place = 0; place < cells.length; place++) {
       const field = this.#fields[place]!;
-      if (field === null) continue;
-      if (field === "time" || field === "start" || field === "end") record[field] = this.#time(cell);
-      else record[field] = this.#code(cell);
+      const cell = cells[place]!;
+      if (field === "time") record.time = this.#time(cell);
+      else if (field === "start") record.start = this.#time(cell);
+      else if (field === "end") record.end = this.#time(cell);
+      else if (field !== null) record.set(FIELDS.indexOf(field), this.#code(cell));
     }
     if (this.#isCalls) this.#calls.take(record);
     else {
@@ -88,8 +93,17 @@ export class TableFormat implements FormatReader {
     return scanner.within(`${value} `, () => records.time());
   }
 
-  /** Numbers, lists and quoted strings are parsed as JSON. Everything else is a string. */
   #code(cell: string): number {
+    if (/^[1-9]\d{0,8}$/.test(cell)) return Number(cell);
+    const known = this.#known.get(cell);
+    if (known !== undefined) return known;
+    const code = this.#parse(cell);
+    if (this.#known.size < KNOWN_MAX) this.#known.set(cell, code);
+    return code;
+  }
+
+  /** Numbers, lists and quoted strings are parsed as JSON. Everything else is a string. */
+  #parse(cell: string): number {
     const { scanner } = this.#input;
     const text = cell.trim();
     if (/^(?:|nil|null|none|None|NULL)$/.test(text)) return NULL;

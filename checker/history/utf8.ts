@@ -3,6 +3,8 @@
  * libraries do not.
  */
 
+import type { Bytes } from "./growable.js";
+
 declare const TextDecoder: new (
   label: string,
   options: { fatal: boolean; ignoreBOM: boolean },
@@ -16,6 +18,15 @@ const encoder = new TextEncoder();
 const SHORT = 24;
 
 export const encodeUtf8 = (text: string): Uint8Array => encoder.encode(text);
+
+/** Several times faster than `encodeUtf8` for short ASCII texts, because it allocates nothing. */
+export function appendUtf8(text: string, bytes: Bytes): void {
+  let at = 0;
+  for (; at < text.length && text.charCodeAt(at) < 0x80; at++) bytes.push(text.charCodeAt(at));
+  if (at === text.length) return;
+  const rest = encodeUtf8(text.slice(at));
+  bytes.append(rest, 0, rest.length);
+}
 
 /** One character for each byte, for input that may not be text. */
 export function decodeLatin1(bytes: Uint8Array): string {

@@ -8,7 +8,7 @@
 
 import type { Json } from "./event.js";
 import { Bytes, Ints } from "./growable.js";
-import { decodeUtf8, encodeUtf8 } from "./utf8.js";
+import { appendUtf8, decodeUtf8, encodeUtf8 } from "./utf8.js";
 import { isArray } from "../base/json.js";
 
 const CODE_MAX = 0x3fffffff;
@@ -67,6 +67,7 @@ export class Values {
   /** A separate table, because there are few texts and they are looked up often, so it stays in the CPU cache. */
   readonly #texts = new Slots(this.#hash);
   readonly #structures = new Slots(this.#hash);
+  readonly #encoded = new Bytes();
   readonly #decoded: (Json | undefined)[] = [];
 
   constructor() {
@@ -82,8 +83,7 @@ export class Values {
   code(value: Json): number {
     if (typeof value === "number") return this.#ofNumber(value);
     if (value === null || typeof value !== "object") {
-      const text = encodeUtf8(JSON.stringify(value));
-      return this.ofText(text, 0, text.length);
+      return this.#ofJson(JSON.stringify(value));
     }
     if (isArray(value)) {
       const codes = value.map((member) => this.code(member));
@@ -181,8 +181,13 @@ export class Values {
     if (!Number.isFinite(value)) throw new RangeError(`${value} is not a finite number`);
     const exact =
       Number.isInteger(value) && !Number.isSafeInteger(value) ? `"${BigInt(value)}"` : JSON.stringify(value);
-    const text = encodeUtf8(exact);
-    return this.ofText(text, 0, text.length);
+    return this.#ofJson(exact);
+  }
+
+  #ofJson(text: string): number {
+    this.#encoded.length = 0;
+    appendUtf8(text, this.#encoded);
+    return this.ofText(this.#encoded.buffer, 0, this.#encoded.length);
   }
 
   #ofMembers(kind: number, codes: ArrayLike<number>, start: number, end: number): number {
