@@ -9,7 +9,13 @@
 import { explainAnomaly } from "./counterexample/anomaly.js";
 import { explainDerivation } from "./counterexample/dependencies.js";
 import { type Candidate, candidatesOf, selectAnomalies } from "./counterexample/select.js";
-import { eventOf, eventsOf, type TransactionWorkload, type TxnHistory } from "./history/transaction-columns.js";
+import {
+  eventOf,
+  eventsOf,
+  NOT_INVOKED,
+  type TransactionWorkload,
+  type TxnHistory,
+} from "./history/transaction-columns.js";
 import { type Committed, restrict } from "./isolation/committed.js";
 import { decide, decideAll, type Decision } from "./isolation/decide.js";
 import { derive } from "./isolation/derivation.js";
@@ -27,21 +33,27 @@ export interface IsolationOptions {
   readonly workload: TransactionWorkload;
   /** Levels claimed, by any of their names. Default: strict-serializable. */
   readonly consistency?: readonly string[];
-  /** Steps that the search may take for each level. Default: a billion, some ten seconds. */
+  /** Steps that the search may take for each level. Default: a billion for a claim, some ten seconds, and fewer for others. */
   readonly stepsMax?: number;
 }
 
 const STEPS_MAX = 1e9;
+/** For levels that say nothing about a claim, which should not take much longer than reading the history. */
+const informationalStepsMax = (history: TxnHistory): number => 3e7 + 20 * history.mopKind.length;
 
 /** @throws RangeError if the claim names a level that is not decided; `levelProblems` lists those beforehand. */
 export const checkIsolation = (history: TxnHistory, options: IsolationOptions): Verdict<IsolationDetails> => {
-  const { workload, consistency = ["strict-serializable"], stepsMax = STEPS_MAX } = options;
+  const { workload, consistency = ["strict-serializable"], stepsMax } = options;
   if (history.workload !== workload) {
     throw new RangeError(`the history was read as ${history.workload}, not as ${workload}`);
   }
   const problems = levelProblems(consistency);
   if (problems.length > 0) throw new RangeError(problems.join("; "));
-  const claimed = [...new Set(consistency.flatMap(levelOf))];
+  // A claim of real time becomes one of program order if only that is known.
+  const levels = levelsShownBy(history);
+  const claimed = [
+    ...new Set(consistency.flatMap(levelOf).map((claim) => levels.findLast((level) => implies(claim, level))!)),
+  ];
   const empty = emptyDetails(history, claimed.map(({ name }) => name).sort());
   const unknown = (because: string, details: IsolationDetails): Verdict<IsolationDetails> => {
     return { valid: "unknown", checker: "isolation", because, witness: [], details };
@@ -53,6 +65,12 @@ export const checkIsolation = (history: TxnHistory, options: IsolationOptions): 
   if (observed.committed.txns === 0) return unknown("no transaction committed: there was nothing to check", counted);
   return verdict(history, observed, claimed, counted, stepsMax);
 };
+
+/** Without invocations and times, the order of a file says nothing about real time: it may list session after session. */
+const levelsShownBy = ({ txns, txnInvoked, txnCompletedTime }: TxnHistory): readonly Level[] =>
+  txns > 0 && txnInvoked.every((event, txn) => event === NOT_INVOKED && txnCompletedTime[txn] === txnCompletedTime[0])
+    ? LEVELS.filter(({ order }) => order !== "realtime")
+    : LEVELS;
 
 const levelOf = (name: string): readonly Level[] => {
   const named = levelNamed(name);
@@ -88,11 +106,21 @@ const verdict = (
   observed: Observed,
   claimed: readonly Level[],
   empty: IsolationDetails,
-  stepsMax: number,
+  budget: number | undefined,
 ): Verdict<IsolationDetails> => {
   const { committed, findings, writers } = observed;
-  const decisions = decideAll(knownViolations(observed), (level) => decide(committed, level, stepsMax));
-  const those = (is: Decision["is"]): readonly Level[] => LEVELS.filter((level) => decisions.get(level)!.is === is);
+  const levels = levelsShownBy(history);
+  const stepsMax = budget ?? STEPS_MAX;
+  const decisions = decideAll(committed, {
+    levels,
+    known: knownViolations(observed),
+    // The same rule with another order is often the fastest way to decide a claim.
+    stepsMax: (level) =>
+      claimed.some((claim) => claim.rule === level.rule && implies(level, claim))
+        ? stepsMax
+        : (budget ?? informationalStepsMax(history)),
+  });
+  const those = (is: Decision["is"]): readonly Level[] => levels.filter((level) => decisions.get(level)!.is === is);
   const violated = those("violated");
   const not = weakestOf(violated);
 

@@ -43,7 +43,7 @@ export const findCommitOrder = (committed: Committed, rule: CommitRule, order: O
   const events = new Events(committed, rule, order);
   const position = firstOrder(events);
   if (position === null) return { is: "contradiction", txns: events.txnsOf(shortCycle(events.forwards)) };
-  return new Search(events, position).run(workMax);
+  return new Search(events, position, workMax).run();
 };
 
 /** The graph of events that must precede each other in any case. */
@@ -331,11 +331,15 @@ const STALLED_ROUNDS = 3;
 /** How often one-step lookahead runs before the search, and again after this many conflicts. */
 const LOOKS_AHEAD = 3;
 const CONFLICTS = 300;
+/** A new pair, and a node on the way to a reader, take as long as visiting this many edges. */
+const PAIR_STEPS = 200;
+const PATH_NODE_STEPS = 20;
 
 /** Replays the order, gives the conflicts to the solver, and repeats until there are none. */
 class Search {
   readonly #events: Events;
   readonly #position: Int32Array;
+  readonly #workMax: number;
   #repair: { readonly order: IncrementalOrder; readonly solver: OrderSolver } | null = null;
   /** Pairs of versions of a key whose order is open. The lower number comes first. */
   readonly #pairs = new Map<number, number>();
@@ -354,9 +358,10 @@ class Search {
   #explained = true;
   #required: (() => void)[] = [];
 
-  constructor(events: Events, position: Int32Array) {
+  constructor(events: Events, position: Int32Array, workMax: number) {
     this.#events = events;
     this.#position = position;
+    this.#workMax = workMax;
     this.#inOrder = events.committed.versionWriter.map((_, version) => version);
     this.#next = new Int32Array(this.#inOrder.length);
     this.#isOutdated = new Uint8Array(events.committed.keys).fill(1);
@@ -384,7 +389,12 @@ class Search {
     return this.#repairing().solver;
   }
 
-  run(workMax: number): CommitOrder {
+  get #isOutOfBudget(): boolean {
+    return this.#repair !== null && this.#repair.order.work > this.#workMax;
+  }
+
+  run(): CommitOrder {
+    const workMax = this.#workMax;
     let isLocal = true;
     let [asked, latest, stalled] = [0, Number.POSITIVE_INFINITY, 0];
     while (true) {
@@ -392,6 +402,7 @@ class Search {
       this.#required = [];
       this.#checkReads();
       if (this.#explained) return { is: "order", events: this.#eventsIn(inverse(this.#position)) };
+      if (this.#isOutOfBudget) return { is: "out of budget" };
       if (isLocal && this.#repair?.solver.extend() === true) continue;
       const more = this.#pairLow.length - asked;
       // No further measures are needed as long as each repair leaves fewer conflicts than the previous one.
@@ -453,7 +464,10 @@ class Search {
     for (let key = 0; key < this.#isOutdated.length; key++) {
       if (this.#isOutdated[key] === 1 && this.#checkKey(key)) this.#isOutdated[key] = 0;
     }
-    if (this.#events.rule === "parallel-snapshot") for (let txn = 0; txn < txns; txn++) this.#checkSight(txn);
+    for (let txn = 0; this.#events.rule === "parallel-snapshot" && txn < txns; txn++) {
+      if (this.#isOutOfBudget) this.#explained = false;
+      else this.#checkSight(txn);
+    }
   }
 
   /**
@@ -549,7 +563,7 @@ class Search {
     };
     for (const node of queue) {
       if (node === to) break;
-      this.#order.work++;
+      this.#order.work += PATH_NODE_STEPS;
       this.#order.successors(node, (next, label) => {
         if (label === PERMANENT) reach(next, node, null);
       });
@@ -589,6 +603,7 @@ class Search {
     let pair = this.#pairs.get(name);
     if (pair === undefined) {
       pair = this.#solver.addPair();
+      this.#order.work += PAIR_STEPS;
       this.#pairs.set(name, pair);
       this.#pairLow.push(low);
       this.#pairHigh.push(high);
@@ -642,6 +657,7 @@ class Search {
     let changed = false;
     const sequence = inverse(this.#position);
     for (let start = 0; start === 0 || start + WINDOW / 2 < sequence.length; start += WINDOW / 2) {
+      if (this.#isOutOfBudget) break;
       const nodes = sequence.subarray(start, start + WINDOW);
       const reach = new Reach(this.#order, nodes);
       this.#order.work += reach.work;

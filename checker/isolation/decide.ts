@@ -3,8 +3,8 @@
  */
 
 import { type CommitRule, findCommitOrder } from "./commit-order.js";
-import type { Committed } from "./committed.js";
-import { implies, type Level, LEVELS } from "./levels.js";
+import { type Committed, restrict } from "./committed.js";
+import { implies, type Level } from "./levels.js";
 import { listOrder } from "./list-order.js";
 import { replay } from "./replay.js";
 import { findSightOrder, type SightRule } from "./visibility.js";
@@ -54,37 +54,64 @@ const violated = (txns: readonly number[]): Decision => ({
 const isCommitRule = (rule: SightRule | CommitRule): rule is CommitRule =>
   rule === "serializable" || rule === "snapshot" || rule === "prefix" || rule === "parallel-snapshot";
 
+export interface Questions {
+  /** The weakest first. */
+  readonly levels: readonly Level[];
+  readonly known: ReadonlyMap<Level, Decision>;
+  readonly stepsMax: (level: Level) => number;
+}
+
 /**
  * Decides all levels with as few searches as possible: a stronger level that holds, or a weaker one that is violated,
  * decides others.
  */
 export const decideAll = (
-  known: ReadonlyMap<Level, Decision>,
-  decideOne: (level: Level) => Decision,
+  committed: Committed,
+  { levels, known, stepsMax }: Questions,
 ): ReadonlyMap<Level, Decision> => {
   const found = new Map<Level, Decision>();
+  const isOpen = (level: Level): boolean => (found.get(level)?.is ?? "unknown") === "unknown";
   const settle = (level: Level, decision: Decision): void => {
     found.set(level, decision);
-    for (const other of LEVELS) {
-      if (found.has(other)) continue;
+    for (const other of levels.filter(isOpen)) {
       if (decision.is === "holds" ? implies(level, other) : decision.is === "violated" && implies(other, level)) {
         found.set(other, decision);
       }
     }
   };
+  /** The few transactions that violate one level often violate others, whose search in the whole history is harder. */
+  const refuteWith = (txns: readonly number[]): void => {
+    const part = restrict(committed, txns);
+    for (const level of levels) {
+      if (isOpen(level) && decide(part, level, stepsMax(level)).is === "violated") settle(level, violated(txns));
+    }
+  };
   for (const [level, decision] of known) settle(level, decision);
-  // Starts with the strongest level, because databases usually keep their promises. Then continues with the level that
-  // decides most others in the worst case.
-  for (let next = LEVELS.at(-1); next !== undefined; next = nextOf(LEVELS.filter((level) => !found.has(level)))) {
-    if (!found.has(next)) settle(next, decideOne(next));
+  // Starts with the strongest level, because databases usually keep their promises.
+  for (let next = levels.at(-1); next !== undefined; next = nextOf(levels.filter((level) => !found.has(level)))) {
+    if (found.has(next)) continue;
+    const decision = decide(committed, next, stepsMax(next));
+    settle(next, decision);
+    if (decision.is === "violated" && committed.txns > PART_MAX && decision.txns.length <= PART_MAX)
+      refuteWith(decision.txns);
   }
   return found;
 };
 
+/** Up to this many transactions, every search is fast. */
+const PART_MAX = 200;
+
+/** Easier levels often decide the harder ones. Nothing guides the search for a level without a given order. */
+const difficulty = ({ rule, order }: Level): number => {
+  if (!isCommitRule(rule) && (rule !== "causal" || order !== null)) return 0;
+  return (order === null ? 2 : 0) + (rule === "prefix" || rule === "parallel-snapshot" ? 1 : 0);
+};
+
+/** Of the easiest levels, the one that decides most others in the worst case. */
 const nextOf = (open: readonly Level[]): Level | undefined => {
   const settled = (level: Level): number => {
     const weaker = open.filter((other) => implies(level, other)).length;
     return Math.min(weaker, open.filter((other) => implies(other, level)).length);
   };
-  return open.toSorted((a, b) => settled(b) - settled(a))[0];
+  return open.toSorted((a, b) => difficulty(a) - difficulty(b) || settled(b) - settled(a))[0];
 };

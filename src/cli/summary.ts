@@ -153,7 +153,9 @@ function describeStrongest(verdicts: readonly Verdict<unknown>[]): string | null
   const registers = detailsOf("consistency") as Partial<StrongestConsistency> | null;
   const transactions = detailsOf("isolation") as Partial<IsolationDetails> | null;
   if (transactions?.strongest !== undefined && transactions.strongest.length > 0)
-    return `at most ${listed(transactions.strongest)}`;
+    return transactions.undecided === undefined || transactions.undecided.length === 0
+      ? `at most ${listed(transactions.strongest)}`
+      : `${listed(transactions.strongest)}; not decided within --budget: ${listed(transactions.undecided)}`;
   if (registers?.holds !== undefined && registers.holds.length > 0) return listed(registers.holds);
   // For other objects than registers, only linearizability is decided.
   const possible = registers?.possible?.filter((model) => model !== "linearizable") ?? [];

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { Bundles } from "../../../checker/graph/edges.js";
 import { Draws } from "./random.js";
-import { check, history, lists } from "./txns.js";
+import { check, history, lists, untimedHistory } from "./txns.js";
 import { rounds } from "../../rounds.js";
 
 describe("claims", () => {
@@ -24,6 +24,16 @@ describe("claims", () => {
     for (const name of ["PL-SS", "strict-serializable", "strong-serializable"]) {
       expect(lists(valid, { consistency: [name] }).details.models).toEqual(["strong-serializable"]);
     }
+  });
+
+  test("without invocations and times, a claim of real time is checked and named as one of program order", () => {
+    const { valid, details } = check(untimedHistory("0 ok r x [1 2]\n1 ok append x 1\n1 ok append x 2", "list-append"));
+    expect(valid).toBe("valid");
+    expect(details).toMatchObject({
+      models: ["strong-session-serializable"],
+      strongest: ["strong-session-serializable"],
+      not: [],
+    });
   });
 
   test("an unknown name is rejected", () => {

@@ -61,6 +61,12 @@ const microOperation = (text: string): Json => {
 export const history = (picture: string, workload: TransactionWorkload): TxnHistory =>
   fromEvents(events(picture), workload);
 
+export const untimedHistory = (picture: string, workload: TransactionWorkload): TxnHistory =>
+  fromEvents(
+    events(picture).map((event) => ({ ...event, time: undefined })),
+    workload,
+  );
+
 /** Options of both checkers; `asElle` selects the one with Elle's verdicts. */
 export interface Options extends Omit<IsolationOptions, "workload">, ElleOptions {
   readonly asElle?: boolean;
