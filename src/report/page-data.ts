@@ -1,5 +1,6 @@
 /** Builds the data of a report page from config, faults, history, verdict and messages. */
 
+import { implies, LEVELS as ISOLATION_LEVELS } from "../../checker/isolation/levels.js";
 import type { Operation } from "../../checker/history/operation.js";
 import type { Verdict } from "../../checker/verdict.js";
 import type { FaultKind } from "../../nemesis/fault.js";
@@ -224,13 +225,20 @@ const describeCheck = (
   };
 };
 
-/** The levels that databases promise, the strongest first. */
-const LEVELS = ["strong-serializable", "serializable", "snapshot-isolation", "repeatable-read", "read-committed"];
+/** The levels that databases promise. */
+const LEVELS = ["strong-serializable", "serializable", "snapshot-isolation", "read-atomic", "read-committed"];
 
 const describeLevels = ({ isolation }: CheckerDetails): Payload["levels"] => {
   if (isolation === null) return [];
   const refuted = new Set([...isolation.not, ...isolation.alsoNot]);
-  return LEVELS.map((name) => ({ name: capitalize(levelName(name)), isRefuted: refuted.has(name) }));
+  const held = ISOLATION_LEVELS.filter(({ name }) => isolation.strongest.includes(name));
+  return ISOLATION_LEVELS.filter(({ name }) => LEVELS.includes(name))
+    .reverse()
+    .map((level) => {
+      const isRefuted = refuted.has(level.name);
+      const holds = !isolation.decided || held.some((stronger) => implies(stronger, level));
+      return { name: capitalize(levelName(level.name)), valid: isRefuted ? "invalid" : holds ? "valid" : "unknown" };
+    });
 };
 
 const staleReads = ({ fresh }: CheckerDetails): StaleReads | null =>

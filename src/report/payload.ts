@@ -26,7 +26,7 @@ export interface Payload {
   readonly clients: number;
   readonly faults: readonly FaultOnPage[];
   readonly checks: readonly Check[];
-  readonly levels: readonly { readonly name: string; readonly isRefuted: boolean }[];
+  readonly levels: readonly { readonly name: string; readonly valid: Validity }[];
   readonly stale: StaleReads | null;
   /** Time until the replicas agreed, ms; null: not measured, or they did not. */
   readonly agreedMs: number | null;

@@ -64,8 +64,8 @@ ${
   levels.length === 0
     ? EMPTY_HTML
     : html`<h2>Consistency levels</h2><ul class="levels">${levels.map(
-        ({ name, isRefuted }) =>
-          html`<li>${renderVerdictIcon(isRefuted ? "invalid" : "valid")}<span>${name}</span><span class="sr">${isRefuted ? "refuted" : "not refuted"}</span></li>`,
+        ({ name, valid }) =>
+          html`<li>${renderVerdictIcon(valid)}<span>${name}</span><span class="sr">${{ valid: "not refuted", invalid: "refuted", unknown: "not decided" }[valid]}</span></li>`,
       )}</ul>`
 }
 ${
