@@ -123,6 +123,13 @@ function registerEvents({ sessions, txns, ops, keys, store }) {
   return events;
 }
 
+/** The committed transactions in the format of Plume and PolySI, one session after the other. */
+const formatSessions = (events) =>
+  events
+    .filter(({ type }) => type === "ok")
+    .sort((a, b) => a.process - b.process)
+    .flatMap(({ process, value }, txn) => value.map(([f, key, each]) => `${f}(${key},${each ?? 0},${process},${txn})`));
+
 const cpuSeconds = () => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
 
 /** Runs in a child process. Reads a history, and then measures how long it takes to decide one level. */
@@ -222,8 +229,10 @@ function levels() {
   const widths = [48, 12, 10, 10, 10, 18];
   row(widths, ["CPU s", "answer", "prepare", "decide", "together", "others"]);
   try {
-    for (const shape of LEVELS) {
-      const lines = registerEvents(shape).map((event) => JSON.stringify(event));
+    const untimed = LEVELS.slice(3, 5).map((shape) => ({ ...shape, name: `${shape.name}, no times` }));
+    for (const shape of [...LEVELS, ...untimed]) {
+      const events = registerEvents(shape);
+      const lines = untimed.includes(shape) ? formatSessions(events) : events.map((event) => JSON.stringify(event));
       writeFileSync(file, lines.join("\n"));
       const runs = Array.from({ length: 5 }, () => JSON.parse(child("--level", file, shape.level).stdout));
       const { is, prepare, decide } = runs.toSorted((a, b) => a.prepare + a.decide - b.prepare - b.decide)[2];

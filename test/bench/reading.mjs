@@ -3,7 +3,7 @@
 //
 //   npm run build && node test/bench/reading.mjs [operations ...]       default 10000 to 1000000; 10000000 takes minutes
 import { spawnSync } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, readFileSync, readSync, rmSync, statSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -20,7 +20,7 @@ else main([mode, ...rest].filter((size) => size !== undefined).map(Number));
 function main(sizes) {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-bench-"));
   console.log(
-    "operations       bytes   JSON.parse by line         reading   verdict only     all checks   peak memory",
+    "operations       bytes   JSON.parse by line         reading  operations/s   verdict only     all checks   peak memory",
   );
   try {
     for (const size of sizes.length === 0 ? [1e4, 1e5, 1e6] : sizes) {
@@ -32,7 +32,7 @@ function main(sizes) {
       const [parsed, read] = ["parse", "read"].map((each) => best(rounds, [each, file]));
       const [alone, all] = [["--only-claims"], []].map((flags) => best(rounds, ["check", file, ...flags]));
       console.log(
-        `${`${size}`.padStart(10)} ${`${(bytes / 1e6).toFixed(1)} MB`.padStart(11)} ${speed(parsed)} ${speed(read)} ${seconds(alone)} ${seconds(all)} ${`${all.rssMb.toFixed(0)} MB`.padStart(12)}`,
+        `${`${size}`.padStart(10)} ${`${(bytes / 1e6).toFixed(1)} MB`.padStart(11)} ${speed(parsed)} ${speed(read)} ${((size / read.cpuMs) * 1000).toFixed(0).padStart(13)} ${seconds(alone)} ${seconds(all)} ${`${all.rssMb.toFixed(0)} MB`.padStart(12)}`,
       );
       rmSync(file);
     }
@@ -74,15 +74,8 @@ async function reportCommand(args) {
 }
 
 async function readHistory(file) {
-  const { HistoryReader } = await import("../../dist/checker/history/reader.js");
-  const reader = new HistoryReader();
-  const descriptor = openSync(file, "r");
-  const chunk = Buffer.allocUnsafe(1 << 18);
-  for (let size = readSync(descriptor, chunk); size > 0; size = readSync(descriptor, chunk)) {
-    reader.push(chunk.subarray(0, size));
-  }
-  closeSync(descriptor);
-  if (!reader.end().ok) throw new Error("not a history");
+  const { readHistoryFile } = await import("../../dist/src/run/history-file.js");
+  if (!(await readHistoryFile(file, {})).ok) throw new Error("not a history");
 }
 
 /** Reads in chunks, because Node.js limits the length of a string. */
