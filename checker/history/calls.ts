@@ -11,9 +11,10 @@ import { typeNamed } from "./outcome.js";
 import { ABSENT, fieldNamed, HistoryRecord } from "./record.js";
 import { FAIL_WORD, FALSE, INFO_WORD, INVOKE, NULL, OK_WORD, TRUE } from "./values.js";
 import { isArray } from "../base/json.js";
+import { formatCount } from "../base/text.js";
 
-/** Fields of a call that are codes, and their positions in a row. */
-const KEPT = ["process", "type", "f", "key", "value", "result", "node", "error", "line"] as const;
+/** Numbers in the row of a call: the codes of its fields from the process to the error, and its line. */
+const WIDTH = 9;
 
 export class CallTable {
   readonly #input: Input;
@@ -48,7 +49,8 @@ export class CallTable {
     }
     if (record.f === ABSENT && record.value !== ABSENT) this.#takeApart(record);
     if (record.type === ABSENT) this.#deriveType(record);
-    for (const member of KEPT) this.#rows.push(record[member]);
+    const { process, f, key, value, result, node, error } = record;
+    for (const code of [process, record.type, f, key, value, result, node, error, line]) this.#rows.push(code);
     this.#start.push(start);
     this.#end.push(end);
   }
@@ -94,19 +96,17 @@ export class CallTable {
     const [start, end] = [this.#start.buffer, this.#end.buffer];
     const order = Array.from({ length: count }, (_, call) => call).sort((a, b) => start[a]! - start[b]! || a - b);
     const { clients, notes } = this.#clients(order);
-    // The calls, followed by their returns.
-    const events = [...order, ...order.filter((call) => !Number.isNaN(end[call]!)).map((call) => call + count)];
-    const time = (event: number): number => (event < count ? start[event]! : end[event - count]!);
-    events.sort((a, b) => time(a) - time(b) || (a < count ? 0 : 1) - (b < count ? 0 : 1));
+    const returns = order.filter((call) => !Number.isNaN(end[call]!)).sort((a, b) => end[a]! - end[b]!);
     const record = new HistoryRecord();
-    for (const event of events) {
-      const call = event % count;
+    for (let begun = 0, ended = 0; begun < count || ended < returns.length; ) {
+      const isReturn = begun === count || (ended < returns.length && end[returns[ended]!]! < start[order[begun]!]!);
+      const call = isReturn ? returns[ended++]! : order[begun++]!;
       this.#fill(record, call);
       record.process = clients[call]!;
-      record.time = time(event);
+      record.time = isReturn ? end[call]! : start[call]!;
       const outcome = record.type === ABSENT ? OK_WORD : this.#outcomeOf(record.type)!;
-      record.type = event < count ? INVOKE : outcome;
-      if (event >= count && record.result !== ABSENT) record.value = record.result;
+      record.type = isReturn ? outcome : INVOKE;
+      if (isReturn && record.result !== ABSENT) record.value = record.result;
       this.#input.micro.describe(record);
       operations.take(record);
     }
@@ -115,7 +115,17 @@ export class CallTable {
 
   #fill(record: HistoryRecord, call: number): void {
     record.clear();
-    for (const [place, member] of KEPT.entries()) record[member] = this.#rows.buffer[call * KEPT.length + place]!;
+    const rows = this.#rows.buffer;
+    let at = call * WIDTH;
+    record.process = rows[at++]!;
+    record.type = rows[at++]!;
+    record.f = rows[at++]!;
+    record.key = rows[at++]!;
+    record.value = rows[at++]!;
+    record.result = rows[at++]!;
+    record.node = rows[at++]!;
+    record.error = rows[at++]!;
+    record.line = rows[at]!;
   }
 
   /** Words that other tools use for the outcome of a call. */
@@ -135,7 +145,7 @@ export class CallTable {
     const busy = new Map<number, number[]>();
     let [overlapping, unnamed] = [0, 0];
     for (const call of order) {
-      const process = this.#rows.buffer[call * KEPT.length]!;
+      const process = this.#rows.buffer[call * WIDTH]!;
       if (process === ABSENT || process === NULL) {
         unnamed++;
         clients[call] = call;
@@ -143,7 +153,7 @@ export class CallTable {
       }
       const untils = busy.get(process) ?? [];
       busy.set(process, untils);
-      const free = untils.findIndex((until) => until <= this.#start.buffer[call]!);
+      const free = untils.findIndex((until) => until < this.#start.buffer[call]!);
       const double = free === -1 ? untils.length : free;
       const end = this.#end.buffer[call]!;
       untils[double] = Number.isNaN(end) ? Number.POSITIVE_INFINITY : end;
@@ -153,7 +163,9 @@ export class CallTable {
     const notes: string[] = [];
     if (unnamed > 0) notes.push(`${unnamed} operations name no client; each counts as a separate client`);
     if (overlapping > 0) {
-      notes.push(`${overlapping} operations overlap another one of their client; each counts as a separate client`);
+      notes.push(
+        `${formatCount(overlapping, "operation")} began before or just as the previous one of the same client ended; each counts as a separate client`,
+      );
     }
     return { clients, notes };
   }

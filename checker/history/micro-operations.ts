@@ -70,6 +70,7 @@ export class MicroOperations {
 
   /** Reads the micro-operations of a value. Returns what is wrong with it; null if nothing is. */
   readValue(value: Json, type: number): string | null {
+    this.#builder.begin();
     this.problem = null;
     const scanner = this.#scanner;
     try {
@@ -121,7 +122,7 @@ export class MicroOperations {
     const name = scanner.code();
     if (name === ADD) return false;
     if (!scanner.hasMore(close)) scanner.fail("a micro-operation has no key");
-    const key = builder.keys.intern(scanner.code());
+    const key = builder.key(scanner.code());
     const hasValue = scanner.hasMore(close);
     if (name === R) {
       if (!hasValue) builder.readNothing(key);
@@ -185,7 +186,7 @@ export class MicroOperations {
         const start = at;
         let code = 0;
         let digit = bytes[at]! - ZERO;
-        for (; digit >= 0 && digit <= 9; digit = bytes[++at]! - ZERO) code = code * 10 + digit;
+        for (; digit >= 0 && digit <= 9; digit = bytes[++at]! - ZERO) code = (code * 10 + digit) | 0;
         const digits = at - start;
         // Otherwise something else than a short integer, the last item, or white space.
         if (digit !== COMMA - ZERO || digits === 0 || digits > SHORT_INTEGER || (bytes[start] === ZERO && digits > 1)) {

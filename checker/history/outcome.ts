@@ -1,6 +1,7 @@
 /** Words that tools use for the type of an event, or for the outcome of a call. */
 
-import { FAIL_WORD, INFO_WORD, INVOKE, OK_WORD, type Values } from "./values.js";
+import { OK, type OperationTable } from "./operation-columns.js";
+import { FAIL_WORD, INFO_WORD, INVOKE, NULL, OK_WORD, type Values } from "./values.js";
 
 const WORDS: readonly (readonly [type: number, words: RegExp])[] = [
   [INVOKE, /^(?:invoke|invocation|call|start|begin)$/],
@@ -17,4 +18,23 @@ export function typeNamed(values: Values, code: number): number | null {
   if (typeof value !== "string") return null;
   const word = value.toLowerCase().replace(/^:/, "");
   return WORDS.find(([, words]) => words.test(word))?.[0] ?? null;
+}
+
+const TAKING: ReadonlySet<string> = new Set(["dequeue", "pop", "poll", "peek"]);
+const EMPTY = /^:?(?:empty|exhausted|none|nothing|nil|null|false)$/i;
+
+/** Replaces results such as "empty" of queues and stacks by null, unless such an element was added. Returns notes. */
+export function translateEmptyResults({ count, names, f, type, value, result, values }: OperationTable): string[] {
+  const isTaking = names.names.map((name) => TAKING.has(name));
+  if (!isTaking.includes(true)) return [];
+  const added = new Set(value.subarray(0, count).filter((_, row) => isTaking[f[row]!] === false));
+  const words = new Set<number>();
+  for (let row = 0; row < count; row++) {
+    const code = result[row]!;
+    if (type[row] !== OK || isTaking[f[row]!] === false || code >= NULL || added.has(code)) continue;
+    if (!EMPTY.test(values.text(code))) continue;
+    words.add(code);
+    result[row] = NULL;
+  }
+  return [...words].map((code) => `the result ${JSON.stringify(values.value(code))} means that there was no element`);
 }

@@ -23,6 +23,7 @@ import { LOGGED, LogFormat } from "./log-format.js";
 import { MicroOperations } from "./micro-operations.js";
 import type { History } from "./operation.js";
 import { columnsOf, historyOf } from "./operation-columns.js";
+import { translateEmptyResults } from "./outcome.js";
 import { type Columns, RecordReader } from "./record.js";
 import { RecordFormat } from "./record-format.js";
 import { PADDING, Scanner } from "./scanner.js";
@@ -177,6 +178,7 @@ export class HistoryReader {
     if (count > 0) return { ok: false, format, problems: problems.list, problemCount: problems.count };
     const found = transactions.count === 0 ? null : transactions.finish(operations.table.columns());
     splitTuples(operations.table);
+    const translated = translateEmptyResults(operations.table);
     const history = historyOf(operations.table.columns(found), operations.faults(), operations.events);
     const repeated = this.#options.distinctValues === true ? this.#repetitions(history) : [];
     if (repeated.length > 0)
@@ -188,7 +190,7 @@ export class HistoryReader {
       transactions: found,
       hasRealTime: irregularities.completions === 0,
       truncated,
-      notes: [...this.#reader.notes, ...notesOn(irregularities)],
+      notes: [...this.#reader.notes, ...notesOn(irregularities), ...translated],
     };
   }
 

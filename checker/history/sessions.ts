@@ -26,17 +26,25 @@ export class Sessions {
     return known;
   }
 
-  /** Passes on the transactions as completions without invocations, because it is unknown when they began. */
-  finish({ operations, micro, scanner }: Input): void {
+  /**
+   * Passes on the transactions as completions without invocations, because it is unknown when they began. The sessions
+   * advance at the same pace, which proves nothing but is a better start for a search than one session after the other.
+   */
+  finish({ operations, micro }: Input): void {
     const record = new HistoryRecord();
-    for (const [session, transactions] of this.#sessions) {
-      for (const { outcome, line, operations: described } of transactions.values()) {
-        record.clear();
-        [record.line, record.process, record.type, record.f] = [line, session, outcome, TXN];
-        record.value = scanner.values.code(described);
-        micro.describe(record);
-        operations.take(record);
-      }
+    const all = [...this.#sessions].flatMap(([session, transactions]) =>
+      Array.from(transactions.values(), (transaction, i) => ({
+        session,
+        transaction,
+        progress: i / transactions.size,
+      })),
+    );
+    for (const { session, transaction } of all.sort((a, b) => a.progress - b.progress)) {
+      record.clear();
+      [record.line, record.process, record.type, record.f] = [transaction.line, session, transaction.outcome, TXN];
+      micro.readValue(transaction.operations, transaction.outcome);
+      record.isTransaction = true;
+      operations.take(record);
     }
   }
 }

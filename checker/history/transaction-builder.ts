@@ -6,7 +6,7 @@
  */
 
 import type { Json } from "./event.js";
-import { Elements, Keys } from "./elements.js";
+import { CodeNumbers, Elements } from "./elements.js";
 import { Ints, widened } from "./growable.js";
 import { Lists } from "./lists.js";
 import { type OperationColumns, rowsByCompletion } from "./operation-columns.js";
@@ -28,7 +28,9 @@ export class TransactionBuilder {
   readonly values: Values;
   /** null until a micro-operation determines it. */
   workload: TransactionWorkload | null;
-  readonly keys = new Keys();
+  /** The code of each key, and the key of each code. */
+  readonly #keyCodes = new Ints();
+  readonly #keys = new CodeNumbers();
   readonly #elements = new Elements();
   readonly #lists = new Lists(this.#elements);
   readonly #problems: Problem[] = [];
@@ -70,6 +72,24 @@ export class TransactionBuilder {
   /** Discards the micro-operations described so far. */
   begin(): void {
     this.#end = this.#begin;
+  }
+
+  /** The number of a key. 1 and "1" are the same key, as outside of transactions. */
+  key(code: number): number {
+    const known = this.#keys.get(code);
+    return known === -1 ? this.#addKey(code) : known;
+  }
+
+  #addKey(code: number): number {
+    const name = this.values.value(code);
+    const isNumberText = typeof name === "string" && Number.isSafeInteger(Number(name)) && `${Number(name)}` === name;
+    const plain = isNumberText ? this.values.code(Number(name)) : code;
+    if (this.#keys.get(plain) === -1) {
+      this.#keys.set(plain, this.#keyCodes.length);
+      this.#keyCodes.push(code);
+    }
+    this.#keys.set(code, this.#keys.get(plain));
+    return this.#keys.get(code);
   }
 
   write(key: number, code: number): void {
@@ -116,7 +136,8 @@ export class TransactionBuilder {
 
   /** Adds the results of a transaction. Almost always, its micro-operations are those of the invocation. */
   complete(txn: number, line: number): void {
-    const [start, end] = [this.#begin, this.#end];
+    const start = this.#begin;
+    const end = this.#end;
     const offset = this.#start.buffer[txn]! - start;
     let isSame = this.#length.buffer[txn] === end - start;
     for (let at = start; isSame && at < end; at++) {
@@ -163,7 +184,7 @@ export class TransactionBuilder {
     }
     if (earlier < 0) return;
     const value = this.values.value(this.#elements.codes.buffer[element]!);
-    const key = this.values.value(this.keys.names.buffer[this.#elements.keys.buffer[element]!]!);
+    const key = this.values.value(this.#keyCodes.buffer[this.#elements.keys.buffer[element]!]!);
     this.problem(
       line,
       "duplicate-write",
@@ -174,7 +195,7 @@ export class TransactionBuilder {
   /** `operations` are all operations of the history. Those that are transactions have a number in `transaction`. */
   finish(operations: OperationColumns): TxnHistory {
     const { values } = this;
-    const names = this.keys.names.view();
+    const names = this.#keyCodes.view();
     const codes = this.#elements.codes.view();
     const { transaction } = operations;
     const isTransaction = (_: number, row: number): boolean => (transaction?.[row] ?? -1) !== -1;

@@ -36,10 +36,11 @@ function hasTuples({ count, values, value, f, names, transaction }: OperationTab
     const isFlat = length === 3 && f[row] === cas;
     if (length !== 2 && !isFlat) return false;
     const [key, inner] = [values.member(tuple, 0), values.member(tuple, 1)];
-    if (key === NULL || values.lengthOf(key) !== -1) return false;
+    if (key === NULL) return false;
     const isPair = isFlat || values.lengthOf(inner) === 2;
     if (f[row] === cas && !isPair) return false;
-    isCertain ||= inner === NULL || f[row] === cas;
+    // A cas from one list to another looks like one with a list as its key.
+    isCertain ||= inner === NULL || (f[row] === cas && values.lengthOf(key) === -1);
   }
   return isCertain;
 }

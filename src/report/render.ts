@@ -16,14 +16,14 @@ export interface RenderedReport {
 
 export const renderReportParts = async (input: ReportInput): Promise<RenderedReport> => {
   const { payload, packed } = await buildPageContent(input);
-  return { payload, packed, body: renderBody(payload) };
+  return { payload, packed, body: renderBody(payload, input.notes ?? []) };
 };
 
 /** The width at which the picture is drawn for readers without scripts. */
 const PICTURE_WIDTH = 880;
 
 /** What the page shows without its script. The script fills the timeline and the other tabs. */
-const renderBody = (payload: Payload): Html => {
+const renderBody = (payload: Payload, notes: readonly string[]): Html => {
   const [title, note] = describeExample(payload, 0);
   return html`<div id="report">
 <a class="skip" href="#plot">Skip to the timeline</a>
@@ -35,7 +35,8 @@ ${renderHeader(
 )}
 <main>
 <section id="verdict" aria-label="Verdict">${renderVerdict(payload, 0)}</section>
-<section id="checks" aria-label="Checks">${renderChecks(payload)}</section>
+<section id="checks" aria-label="Checks">${renderChecks(payload)}
+${notes.length === 0 ? null : html`<h2>How the file was read</h2>${notes.map((note) => html`<p class="note">${note}</p>`)}`}</section>
 <section id="example" aria-labelledby="example-title">
 <div class="bar"><h2 id="example-title">${title}</h2>
 <span class="note" id="example-note">${note}</span><span class="grow"></span><span id="pager"></span></div>

@@ -20,6 +20,8 @@ export interface ReportInput {
   readonly messages?: readonly RecordedMessage[];
   /** Maelstrom tests: standard error of the nodes. Real databases: reports of panics and corruption. */
   readonly logs?: readonly NodeLog[];
+  /** What was assumed when an imported history was read. */
+  readonly notes?: readonly string[];
   /** Title if there is no config, for example the file name. */
   readonly title: string;
 }

@@ -7,6 +7,7 @@
 import type { HistoryEvent } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
 import { readHistory } from "../../checker/history/reader.js";
+import { judgeReadings } from "../../checker/history/readings.js";
 import {
   type CheckableWorkload,
   checkerForWorkload,
@@ -85,7 +86,11 @@ function matchClaim(
   [given, options]: readonly [unknown, MatcherOptions | undefined],
 ): MatcherResult {
   const history = toHistory(given);
-  const verdict = decideClaim(history, claim, options ?? {});
+  const { verdict } = judgeReadings(
+    history,
+    (each) => decideClaim(each, claim, options ?? {}),
+    options?.model !== undefined,
+  );
   const vacuous = !history.operations.some(({ type }) => type === "ok");
   if (verdict.valid === "unknown" || (verdict.valid === "valid" && vacuous)) {
     const why = vacuous ? "no operation of it succeeded" : verdict.because;

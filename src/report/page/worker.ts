@@ -6,6 +6,7 @@
 import { Decompress } from "fzstd";
 import * as z from "zod";
 import { HistoryReader } from "../../../checker/history/reader.js";
+import { judgeReadings } from "../../../checker/history/readings.js";
 import { UnpackedSize } from "../../../checker/history/unpacked-size.js";
 import type { History } from "../../../checker/history/operation.js";
 import { type ClaimName, checkerForWorkload, judgeHistory, type CheckableWorkload } from "../../../checker/judge.js";
@@ -31,18 +32,19 @@ const check = async ({ name, bytes, workload }: CheckRequest): Promise<void> => 
     send({ is: "problems", problems: read.problems, problemCount: read.problemCount });
     return;
   }
-  const { history } = read;
-  send({ is: "progress", words: `Checking ${history.operations.length.toLocaleString("en-US")} operations` });
+  send({ is: "progress", words: `Checking ${read.history.operations.length.toLocaleString("en-US")} operations` });
   // Without times, only the order within a session is known.
   const consistency = [read.hasRealTime ? "strict-serializable" : "strong-session-serializable"];
-  const judged = workloadOf(workload, history, consistency);
-  const claim: ClaimName = (judged === null ? null : checkerForWorkload(judged.name)) ?? "linearizable";
-  const verdict = judgeHistory(history, {
-    ...(judged === null ? {} : { workload: judged }),
-    claims: [claim],
-    plannedFaults: [],
-    allowVacuous: history.operations.some(({ type }) => type === "ok"),
-    convergenceTimeoutMs: 0,
+  const { history, verdict, notes } = judgeReadings(read.history, (history) => {
+    const judged = workloadOf(workload, history, consistency);
+    const claim: ClaimName = (judged === null ? null : checkerForWorkload(judged.name)) ?? "linearizable";
+    return judgeHistory(history, {
+      ...(judged === null ? {} : { workload: judged }),
+      claims: [claim],
+      plannedFaults: [],
+      allowVacuous: history.operations.some(({ type }) => type === "ok"),
+      convergenceTimeoutMs: 0,
+    });
   });
   send({ is: "progress", words: "Drawing" });
   const { body, payload, packed } = await renderReportParts({
@@ -51,6 +53,7 @@ const check = async ({ name, bytes, workload }: CheckRequest): Promise<void> => 
     history,
     verdict,
     title: name,
+    notes: [...read.notes, ...notes],
   });
   const title = `${verdict.valid}: ${name}`;
   send({ is: "page", title, body: body.markup, payload, bytes: packed.bytes }, [packed.bytes.buffer]);

@@ -145,8 +145,8 @@ test.each<[name: string, text: string, format: string, operations: unknown]>([
     "sessions",
     [
       [0, "txn", null, [["w", 7, 1]], [["w", 7, 1]], "ok"],
-      [0, "txn", null, [["r", 7, null]], [["r", 7, 1]], "ok"],
       [1, "txn", null, [["r", 7, null]], [["r", 7, 1]], "ok"],
+      [0, "txn", null, [["r", 7, null]], [["r", 7, 1]], "ok"],
     ],
   ],
   [
@@ -155,6 +155,7 @@ test.each<[name: string, text: string, format: string, operations: unknown]>([
     "sessions",
     [
       [0, "txn", null, [["w", "x", 1]], [["w", "x", 1]], "ok"],
+      [1, "txn", null, [["w", "x", 2]], [["w", "x", 2]], "fail"],
       [
         0,
         "txn",
@@ -169,7 +170,6 @@ test.each<[name: string, text: string, format: string, operations: unknown]>([
         ],
         "ok",
       ],
-      [1, "txn", null, [["w", "x", 2]], [["w", "x", 2]], "fail"],
     ],
   ],
 ])("%s: recognised by the content, in pieces of any size", (_, text, format, operations) => {
@@ -225,7 +225,10 @@ describe("calls with start and end times", () => {
         [0, 0, 3],
         [1, 1, 2],
       ],
-      ["1 operations overlap another one of their client; each counts as a separate client", '"0 (2)" is client 1'],
+      [
+        "1 operation began before or just as the previous one of the same client ended; each counts as a separate client",
+        '"0 (2)" is client 1',
+      ],
     ]);
     expect(spansOf('{"op":"read","result":1,"start":1,"end":5}\n{"op":"read","result":1,"start":6,"end":7}\n')).toEqual(
       [
@@ -445,7 +448,6 @@ describe("binary logs", () => {
   test("of dbcop: failed reads are left out, and 0 is the initial value", () => {
     expect(summarize(readHistory(dbcop))).toEqual([
       [0, "txn", null, [["w", 7, 1]], [["w", 7, 1]], "ok"],
-      [0, "txn", null, [["w", 7, 2]], [["w", 7, 2]], "fail"],
       [
         1,
         "txn",
@@ -460,6 +462,7 @@ describe("binary logs", () => {
         ],
         "ok",
       ],
+      [0, "txn", null, [["w", 7, 2]], [["w", 7, 2]], "fail"],
     ]);
   });
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
-import { withNumbers } from "../../../checker/history/numbers.js";
+import { judgeReadings } from "../../../checker/history/readings.js";
 import { readHistory } from "../../../checker/history/reader.js";
 import { detectWorkload } from "../../../checker/workload/detect.js";
 import { checkWorkload } from "../../../checker/workload/workload.js";
@@ -11,8 +11,10 @@ import { checkWorkload } from "../../../checker/workload/workload.js";
 function verdictOf(text: string): string {
   const read = readHistory(text);
   if (!read.ok) return read.problems.map(({ message }) => message).join("; ");
-  const workload = detectWorkload(read.history, ["strict-serializable"]);
-  return (workload === null ? checkLinearizable(read.history) : checkWorkload(read.history, workload)).valid;
+  return judgeReadings(read.history, (history) => {
+    const workload = detectWorkload(history, ["strict-serializable"]);
+    return workload === null ? checkLinearizable(history) : checkWorkload(history, workload);
+  }).verdict.valid;
 }
 
 /** Lines of EDN. `7 ok read 1`: client, type, f, value. */
@@ -35,6 +37,14 @@ test.each<[what: string, text: string, verdict: string]>([
   ["a write whose value is known at its end", inTurn("write nil -> 5", "read nil -> 5"), "valid"],
   ["a stale read after such a write", inTurn("write nil -> 5", "read nil -> nil"), "invalid"],
   ["a write of nothing that returned ok", inTurn("write 1", "write nil -> :ok", "read nil -> nil"), "valid"],
+  ["a queue that says it is empty", inTurn("dequeue nil -> :empty", "enqueue 1", "dequeue nil -> 1"), "valid"],
+  ["a queue that wrongly says so", inTurn("enqueue 1", "dequeue nil -> :empty"), "invalid"],
+  ["an element that is called empty", inTurn("push :empty", "pop nil -> :empty", "pop nil -> :empty"), "invalid"],
+  ["keys that are lists", inTurn("write [[a 1] 5]", "write [[a 2] 6]", "read [[a 1] nil] -> [[a 1] 5]"), "valid"],
+  ["a stale read of such a key", inTurn("write [[a 1] 5]", "read [[a 1] nil]"), "invalid"],
+  ["a cas from one list to another", inTurn("write [1 2]", "cas [[1 2] [3 4]]"), "valid"],
+  ["a key as a number and as a text", inTurn("txn [[:w 1 5]]", 'txn [[:r "1" nil]] -> [[:r "1" 5]]'), "valid"],
+  ["a stale read of its text", inTurn("txn [[:w 1 5]]", 'txn [[:r "1" nil]]'), "invalid"],
   ["a write of false", inTurn("write false", "read nil -> nil"), "invalid"],
   ["numbers in a map", inTurn("put 1", "set 2", "get nil -> 2", "delete nil", "get nil -> nil"), "valid"],
   ["a stale number in a map", inTurn("put 1", "put 2", "get nil -> 1"), "invalid"],
@@ -104,16 +114,32 @@ test("the times of calls can be strings and dates", () => {
 });
 
 test("texts of numbers can be read as numbers, unless both were written", () => {
-  const check = (...operations: readonly string[]): string | null => {
-    const read = readHistory(inTurn(...operations));
-    const history = read.ok ? withNumbers(read.history) : null;
-    return history === null ? null : checkLinearizable(history).valid;
-  };
+  const check = (...operations: readonly string[]): string => verdictOf(inTurn(...operations));
   expect(check("write 1", 'read nil -> "1"')).toBe("valid");
   expect(check('write {:a ["1"]}', "read nil -> {:a [1]}")).toBe("valid");
   expect(check("write 1", "write 2", 'read nil -> "1"')).toBe("invalid");
-  expect(check("write 1", 'write "1"', "read nil -> 1")).toBe(null);
-  expect(check("write 1", 'read nil -> "01"')).toBe(null);
+  expect(check("write 1", 'write "1"', "read nil -> 1")).toBe("invalid");
+  expect(check("write 1", 'read nil -> "01"')).toBe("invalid");
+});
+
+test("values of locks are ambiguous only if the verdict depends on whether they are names or owners", () => {
+  expect(() => verdictOf(inTurn("acquire a", "acquire b"))).toThrow("either the names of several locks");
+  expect(verdictOf(inTurn("acquire a", "release a", "acquire b"))).toBe("valid");
+  expect(verdictOf(inTurn("acquire a", "acquire b", "acquire a"))).toBe("invalid");
+  expect(verdictOf(events("1 invoke acquire 1", "1 ok acquire 1", "2 invoke acquire 2", "2 ok acquire 2"))).toBe(
+    "invalid",
+  );
+});
+
+test("a client can begin a call at the time at which its previous one ended", () => {
+  const calls = "client,op,value,start,end\n0,write,1,0,10\n0,write,2,10,20\n0,write,3,20,30\n";
+  expect(verdictOf(`${calls}0,read,3,30,40`)).toBe("valid");
+  expect(verdictOf(`${calls}0,read,1,31,40`)).toBe("invalid");
+});
+
+test("the order of the sessions in a file is not the order of time", () => {
+  expect(verdictOf("r(0,2,0,0)\nw(0,1,1,1)\nw(0,2,1,2)")).toBe("valid");
+  expect(verdictOf("r(0,2,0,0)\nr(0,1,0,1)\nw(0,1,1,2)\nw(0,2,1,3)")).toBe("invalid");
 });
 
 test("if a record has several names for a field, the most specific one counts", () => {
