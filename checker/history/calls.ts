@@ -2,7 +2,7 @@
  * Converts whole operations, with the times of call and return, to events in the order of these times.
  *
  * If times are equal, invocations come before completions. The operations then overlap, which can hide a violation but
- * never invents one. Without an end, the outcome is unknown.
+ * never invents one. Only a client that makes one call at a time keeps its own order. Without an end, the outcome is unknown.
  */
 
 import { Floats, Ints } from "./growable.js";
@@ -95,11 +95,19 @@ export class CallTable {
     const count = this.#start.length;
     const [start, end] = [this.#start.buffer, this.#end.buffer];
     const order = Array.from({ length: count }, (_, call) => call).sort((a, b) => start[a]! - start[b]! || a - b);
-    const { clients, notes } = this.#clients(order);
-    const returns = order.filter((call) => !Number.isNaN(end[call]!)).sort((a, b) => end[a]! - end[b]!);
+    const previous = this.#findTouching(order);
+    const { clients, notes } = this.#clients(order, previous);
+    // Such a pair of events comes after the other invocations at that time, and before the other completions.
+    const followed = new Set(previous.values());
+    if (previous.size > 0)
+      order.sort((a, b) => start[a]! - start[b]! || Number(previous.has(a)) - Number(previous.has(b)));
+    const returns = order
+      .filter((call) => !Number.isNaN(end[call]!))
+      .sort((a, b) => end[a]! - end[b]! || Number(followed.has(b)) - Number(followed.has(a)));
+    const precedes = (call: number, next: number): boolean => end[call]! < start[next]! || previous.get(next) === call;
     const record = new HistoryRecord();
     for (let begun = 0, ended = 0; begun < count || ended < returns.length; ) {
-      const isReturn = begun === count || (ended < returns.length && end[returns[ended]!]! < start[order[begun]!]!);
+      const isReturn = begun === count || (ended < returns.length && precedes(returns[ended]!, order[begun]!));
       const call = isReturn ? returns[ended++]! : order[begun++]!;
       this.#fill(record, call);
       record.process = clients[call]!;
@@ -137,11 +145,36 @@ export class CallTable {
     return type === INVOKE ? null : type;
   }
 
+  /**
+   * Calls that began just as the previous one of their client ended, with that one. Empty if any client had several open
+   * calls. At most one for each time: ordering two such pairs would also order calls of different clients.
+   */
+  #findTouching(order: readonly number[]): ReadonlyMap<number, number> {
+    const [start, end] = [this.#start.buffer, this.#end.buffer];
+    const touching = new Map<number, number>();
+    const latest = new Map<number, number>();
+    let time = Number.NaN;
+    for (const call of order) {
+      const process = this.#rows.buffer[call * WIDTH]!;
+      const before = latest.get(process);
+      latest.set(process, call);
+      if (process === ABSENT || process === NULL || before === undefined) continue;
+      if (end[before]! > start[call]!) return new Map();
+      if (end[before] !== start[call] || start[before] === start[call] || start[call] === time) continue;
+      touching.set(call, before);
+      time = start[call]!;
+    }
+    return touching;
+  }
+
   /** The client of each call. A client with several open calls becomes several clients. */
-  #clients(order: readonly number[]): { readonly clients: Int32Array; readonly notes: string[] } {
+  #clients(
+    order: readonly number[],
+    previous: ReadonlyMap<number, number>,
+  ): { readonly clients: Int32Array; readonly notes: string[] } {
     const { values } = this.#input.operations.table;
     const clients = new Int32Array(this.#start.length);
-    /** For each client, the times until which it and its copies are busy. */
+    /** For each client, the latest calls of it and of its copies. */
     const busy = new Map<number, number[]>();
     let [overlapping, unnamed] = [0, 0];
     for (const call of order) {
@@ -151,12 +184,13 @@ export class CallTable {
         clients[call] = call;
         continue;
       }
-      const untils = busy.get(process) ?? [];
-      busy.set(process, untils);
-      const free = untils.findIndex((until) => until < this.#start.buffer[call]!);
-      const double = free === -1 ? untils.length : free;
-      const end = this.#end.buffer[call]!;
-      untils[double] = Number.isNaN(end) ? Number.POSITIVE_INFINITY : end;
+      const calls = busy.get(process) ?? [];
+      busy.set(process, calls);
+      const free = calls.findIndex(
+        (other) => this.#end.buffer[other]! < this.#start.buffer[call]! || previous.get(call) === other,
+      );
+      const double = free === -1 ? calls.length : free;
+      calls[double] = call;
       clients[call] = double === 0 ? process : values.code(`${values.text(process)} (${double + 1})`);
       if (double > 0) overlapping++;
     }

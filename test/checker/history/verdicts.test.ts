@@ -134,7 +134,12 @@ test("values of locks are ambiguous only if the verdict depends on whether they 
 test("a client can begin a call at the time at which its previous one ended", () => {
   const calls = "client,op,value,start,end\n0,write,1,0,10\n0,write,2,10,20\n0,write,3,20,30\n";
   expect(verdictOf(`${calls}0,read,3,30,40`)).toBe("valid");
-  expect(verdictOf(`${calls}0,read,1,31,40`)).toBe("invalid");
+  expect(verdictOf(`${calls}0,read,2,30,40`)).toBe("invalid");
+  // Calls of different clients stay concurrent, also if both clients continue at that time.
+  expect(verdictOf(`${calls}0,read,3,30,40\n1,read,2,25,30\n1,read,2,30,40`)).toBe("valid");
+  expect(verdictOf(`${calls}1,read,2,25,30\n1,read,2,30,40\n0,read,3,30,40`)).toBe("valid");
+  // This client does not wait for its calls.
+  expect(verdictOf(`${calls}0,read,2,25,26\n0,read,2,30,40`)).toBe("valid");
 });
 
 test("the order of the sessions in a file is not the order of time", () => {
