@@ -405,7 +405,7 @@ export class Scanner {
     return code;
   }
 
-  /** Reads `#{set}`, or a tag and its form. */
+  /** Reads `#{set}`, `##Inf`, or a tag and its form. */
   #dispatch(): number {
     this.at++;
     if (this.bytes[this.at] === OPEN_MAP) {
@@ -415,14 +415,15 @@ export class Scanner {
       this.#codes.length = base;
       return this.values.ofList(members, 0, members.length);
     }
+    if (this.bytes[this.at] === HASH) return this.values.code(`#${this.#token()}`);
     this.passTag();
     return this.code();
   }
 
-  /** Skips a tag such as `#jepsen.history.Op` after its `#`, and moves to the tagged form. */
+  /** Skips a tag such as `#jepsen.history.Op` or `#:namespace` after its `#`, and moves to the tagged form. */
   passTag(): void {
     const tag = this.#token();
-    if (!/^[A-Za-z]/.test(tag)) this.fail(`#${tag} is not a tag`);
+    if (!/^:?[A-Za-z]/.test(tag)) this.fail(`#${tag} is not a tag`);
     if (this.next() === 0) this.fail("nothing follows the tag");
   }
 

@@ -24,6 +24,8 @@ export class TableFormat implements FormatReader {
   readonly #calls: CallTable;
   /** The codes of the first cells. Names of operations and keys are among them, and repeat. */
   readonly #known = new Map<string, number>();
+  /** The lines of a record that is not complete yet. */
+  readonly #open: string[] = [];
   #separator = ",";
   #fields: readonly (Field | null)[] | null = null;
 
@@ -44,6 +46,8 @@ export class TableFormat implements FormatReader {
         operations.lose(scanner.line, "is not UTF-8");
       }
     });
+    if (isLast && this.#open.length > 0)
+      operations.lose(scanner.line - this.#open.length, "a quoted cell does not end");
     if (isLast && this.#isCalls && problems.count === 0) this.notes.push(...this.#calls.finish());
   }
 
@@ -51,7 +55,15 @@ export class TableFormat implements FormatReader {
     return this.#fields?.includes("start") === true;
   }
 
+  /** A quoted cell may have several lines. */
   #line(text: string): void {
+    const open = this.#open;
+    const line = this.#input.scanner.line - open.length;
+    if (endsInQuotes(open.length === 0 ? text : `"${text}`, this.#separator)) open.push(text);
+    else this.#record(open.length === 0 ? text : [...open.splice(0), text].join("\n"), line);
+  }
+
+  #record(text: string, line: number): void {
     if (text.trim() === "") return;
     const { operations, records, scanner, micro } = this.#input;
     if (this.#fields === null) {
@@ -62,14 +74,14 @@ export class TableFormat implements FormatReader {
     const cells = cellsOf(text, this.#separator);
     if (cells.length !== this.#fields.length) {
       operations.lose(
-        scanner.line,
+        line,
         `${cells.length} columns (expected ${this.#fields.length}, as in the header): ${text.slice(0, 80)}`,
       );
       return;
     }
     const { record } = records;
     record.clear();
-    record.line = scanner.line;
+    record.line = line;
     for (let place = 0; place < cells.length; place++) {
       const field = this.#fields[place]!;
       const cell = cells[place]!;
@@ -107,7 +119,8 @@ export class TableFormat implements FormatReader {
     const { scanner } = this.#input;
     const text = cell.trim();
     if (/^(?:|nil|null|none|None|NULL)$/.test(text)) return NULL;
-    if (!/^(?:-?\d|[[{"]|true$|false$)/.test(text)) return scanner.values.code(text);
+    if (/^(?:true|false)$/i.test(text)) return scanner.values.code(text.toLowerCase() === "true");
+    if (!/^(?:-?\d|[[{"])/.test(text)) return scanner.values.code(text);
     return scanner.within(`${text} `, () => {
       try {
         const code = scanner.code();
@@ -141,6 +154,17 @@ function fieldsNamed(cells: readonly string[], columns: Columns): readonly (Fiel
 }
 
 const separatorOf = (line: string): string => SEPARATORS.find((separator) => line.includes(separator)) ?? ",";
+
+/** Whether the last cell of a line has an opening quote but no closing one. */
+function endsInQuotes(line: string, separator: string): boolean {
+  let isOpen = false;
+  for (let at = line.indexOf('"'); at !== -1; at = line.indexOf('"', at + 1)) {
+    if (!isOpen) isOpen = at === 0 || line[at - 1] === separator;
+    else if (line[at + 1] === '"') at++;
+    else isOpen = false;
+  }
+  return isOpen;
+}
 
 /** RFC 4180: cells may be quoted, and quotes in them are doubled. */
 function cellsOf(line: string, separator: string): string[] {
