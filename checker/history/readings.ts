@@ -6,32 +6,31 @@
 import type { Json } from "./event.js";
 import { copyOperation, type History } from "./operation.js";
 import { columnsFrom, columnsOf, historyOf } from "./operation-columns.js";
-import { NULL } from "./values.js";
+import { isNumberText, NULL } from "./values.js";
 import type { Validity } from "../verdict.js";
 import { isArray } from "../base/json.js";
-
-/** Texts that a number has in only one way. */
-const NUMBER_TEXT = /^(?:0|-?[1-9]\d{0,14})$/;
 
 export interface Reading {
   readonly history: History;
   /** What it assumes, or the candidates if it is ambiguous. */
   readonly note: string;
-  /** The literal reading is just as likely, so the user must choose. */
-  readonly isAmbiguous: boolean;
+  /** "certain": it replaces the literal reading even if it is invalid too. "ambiguous": the user must choose. */
+  readonly is: "certain" | "likely" | "ambiguous";
 }
 
 /** `hasModel`: the user has said what the operations mean. */
 export function* otherReadings(history: History, hasModel: boolean): Iterable<Reading> {
-  const numbers = withNumbers(history);
-  if (numbers !== null)
-    yield { history: numbers, note: 'texts of numbers count as numbers: "1" equals 1', isAmbiguous: false };
+  const numbers = readAsNumbers(history);
+  if (numbers !== null) yield numbers;
   const locks = hasModel ? null : withNamedLocks(history);
   const note =
     'the values of acquire and release are either the names of several locks (call them "key", or add --columns key=value) ' +
     "or the owners of one lock (remove them, or add --model lock)";
-  if (locks !== null) yield { history: locks, note, isAmbiguous: true };
+  if (locks !== null) yield { history: locks, note, is: "ambiguous" };
 }
+
+/** Whether a reading with this verdict counts instead of the literal one, which is invalid. */
+export const replacesViolation = ({ is }: Reading, valid: Validity): boolean => valid === "valid" || is === "certain";
 
 /** Judges a history, and its other readings if it is invalid. @throws RangeError if the history is ambiguous */
 export function judgeReadings<Result extends { readonly valid: Validity }>(
@@ -42,8 +41,8 @@ export function judgeReadings<Result extends { readonly valid: Validity }>(
   const verdict = judge(history);
   for (const reading of verdict.valid === "invalid" ? otherReadings(history, hasModel) : []) {
     const other = judge(reading.history);
-    if (other.valid !== "valid") continue;
-    if (reading.isAmbiguous) throw new RangeError(reading.note);
+    if (!replacesViolation(reading, other.valid)) continue;
+    if (reading.is === "ambiguous") throw new RangeError(reading.note);
     return { history: reading.history, verdict: other, notes: [reading.note] };
   }
   return { history, verdict, notes: [] };
@@ -64,14 +63,20 @@ function withNamedLocks(history: History): History | null {
  * The same history, with numbers instead of texts such as "15", for clients that write numbers and read their texts. null
  * if it has none, or if they are other values.
  */
-function withNumbers(history: History): History | null {
-  const { values, value } = columnsOf(history);
-  const written = new Set(value);
+function readAsNumbers(history: History): Reading | null {
+  const { values, value, result, names, f } = columnsOf(history);
+  // Records of whole operations may have the result of a read as its value.
+  const isRead = names.map((name) => ["read", "get", "dequeue", "pop", "poll", "peek"].includes(name));
+  const written = new Set(value.filter((_, row) => isRead[f[row]!] === false));
+  const returned = new Set(result);
+  let isCertain = false;
   let hasTexts = false;
   for (let code = -values.count; code < 0; code++) {
     const text = values.lengthOf(code) === -1 ? values.value(code) : null;
-    if (typeof text !== "string" || !NUMBER_TEXT.test(text)) continue;
-    if (written.has(code) && written.has(values.code(Number(text)))) return null;
+    if (!isNumberText(text)) continue;
+    const isNumberWritten = written.has(values.code(Number(text)));
+    if (isNumberWritten && written.has(code)) return null;
+    isCertain ||= isNumberWritten && returned.has(code);
     hasTexts = true;
   }
   if (!hasTexts) return null;
@@ -79,11 +84,15 @@ function withNumbers(history: History): History | null {
   const changed = operations.map((operation) =>
     copyOperation(operation, { value: numbersIn(operation.value), result: numbersIn(operation.result) }),
   );
-  return historyOf(columnsFrom(changed), faults, events);
+  return {
+    history: historyOf(columnsFrom(changed), faults, events),
+    note: 'texts of numbers count as numbers: "1" equals 1',
+    is: isCertain ? "certain" : "likely",
+  };
 }
 
 function numbersIn(value: Json): Json {
-  if (typeof value === "string") return NUMBER_TEXT.test(value) ? Number(value) : value;
+  if (isNumberText(value)) return Number(value);
   if (value === null || typeof value !== "object") return value;
   if (isArray(value)) return value.map(numbersIn);
   return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, numbersIn(member)]));

@@ -20,7 +20,7 @@ import {
   type TxnHistory,
   type TransactionWorkload,
 } from "./transaction-columns.js";
-import { NULL, type Values } from "./values.js";
+import { isNumberText, NULL, type Values } from "./values.js";
 
 const PROBLEMS_MAX = 100;
 
@@ -82,8 +82,7 @@ export class TransactionBuilder {
 
   #addKey(code: number): number {
     const name = this.values.value(code);
-    const isNumberText = typeof name === "string" && Number.isSafeInteger(Number(name)) && `${Number(name)}` === name;
-    const plain = isNumberText ? this.values.code(Number(name)) : code;
+    const plain = isNumberText(name) ? this.values.code(Number(name)) : code;
     if (this.#keys.get(plain) === -1) {
       this.#keys.set(plain, this.#keyCodes.length);
       this.#keyCodes.push(code);

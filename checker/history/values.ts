@@ -48,6 +48,10 @@ export const W = -14;
 export const APPEND = -15;
 export const ADD = -16;
 
+/** Whether a value is the text that an integer is printed as, such as "15" but not "015". */
+export const isNumberText = (value: Json): boolean =>
+  typeof value === "string" && Number.isSafeInteger(Number(value)) && `${Number(value)}` === value;
+
 /** Initial value of the hash (FNV-1a). */
 export const TEXT_HASH = 0x811c9dc5 | 0;
 

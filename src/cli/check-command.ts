@@ -6,7 +6,7 @@ import { Command } from "commander";
 import { checkAsElle } from "../../checker/check-as-elle.js";
 import { checkLinearizable } from "../../checker/check-linearizable.js";
 import { observedInitial, withInitial } from "../../checker/history/initial.js";
-import { otherReadings } from "../../checker/history/readings.js";
+import { otherReadings, replacesViolation } from "../../checker/history/readings.js";
 import type { History } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { columnsOf, OK } from "../../checker/history/operation-columns.js";
@@ -209,11 +209,12 @@ async function checkLoaded(path: string, options: CheckCommandOptions, flags: Ch
   if (!read.ok) throw refusal(file, read);
   const result = await checkRead(path, read, options, flags);
   if (run !== null || result.verdict.valid !== "invalid") return result;
-  for (const { history, note, isAmbiguous } of otherReadings(read.history, flags.model !== undefined)) {
+  for (const reading of otherReadings(read.history, flags.model !== undefined)) {
+    const { history, note } = reading;
     const notes = [...read.notes, note];
     const other = await checkRead(path, { ...read, history, notes }, options, flags).catch(() => result);
-    if (other.verdict.valid !== "valid") continue;
-    if (isAmbiguous) throw new UsageError("this history is ambiguous:", [note]);
+    if (!replacesViolation(reading, other.verdict.valid)) continue;
+    if (reading.is === "ambiguous") throw new UsageError("this history is ambiguous:", [note]);
     return other;
   }
   return result;

@@ -4,6 +4,7 @@
  */
 
 import type { ReadOptions, ReadResult } from "../../checker/history/reader.js";
+import { isNumberText } from "../../checker/history/values.js";
 import type { LinearizabilityDetails } from "../../checker/linearizability/details.js";
 import { RegisterStream } from "../../checker/linearizability/stream.js";
 import type { Verdict } from "../../checker/verdict.js";
@@ -27,5 +28,10 @@ export async function checkStream(path: string, options: ReadOptions = {}): Prom
   if (answer.is === "declined") return answer;
   if (answer.is === "valid") return { is: "verdict", verdict: answer.verdict, read };
   await readHistoryFile(path, { ...options, observer: answer.focus });
-  return { is: "verdict", verdict: answer.focus.finish(), read };
+  const verdict = answer.focus.finish();
+  const readsTexts = verdict.details.counterexamples.some(
+    ({ pattern, operations }) =>
+      pattern === "value never written" && operations.some(({ value }) => isNumberText(value)),
+  );
+  return readsTexts ? { is: "declined", because: "a text may stand for a number" } : { is: "verdict", verdict, read };
 }

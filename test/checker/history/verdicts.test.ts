@@ -121,13 +121,14 @@ test("the times of calls can be strings and dates", () => {
 test("texts of numbers can be read as numbers, unless both were written", () => {
   const check = (...operations: readonly string[]): string => verdictOf(inTurn(...operations));
   expect(check("write 1", 'read nil -> "1"')).toBe("valid");
+  expect(check("write 1700000000000001", 'read "1700000000000001"')).toBe("valid");
   expect(check('write {:a ["1"]}', "read nil -> {:a [1]}")).toBe("valid");
   expect(check("write 1", "write 2", 'read nil -> "1"')).toBe("invalid");
   expect(check("write 1", 'write "1"', "read nil -> 1")).toBe("invalid");
   expect(check("write 1", 'read nil -> "01"')).toBe("invalid");
 });
 
-test("values of locks are ambiguous only if the verdict depends on whether they are names or owners", () => {
+test("values of locks are ambiguous if the history is valid only with one lock for each", () => {
   expect(() => verdictOf(inTurn("acquire a", "acquire b"))).toThrow("either the names of several locks");
   expect(verdictOf(inTurn("acquire a", "release a", "acquire b"))).toBe("valid");
   expect(verdictOf(inTurn("acquire a", "acquire b", "acquire a"))).toBe("invalid");
