@@ -33,8 +33,10 @@ export interface IsolationOptions {
   readonly workload: TransactionWorkload;
   /** Levels claimed, by any of their names. Default: strict-serializable. */
   readonly consistency?: readonly string[];
-  /** Steps that the search may take for each level. Default: a billion for a claim, some ten seconds, and fewer for others. */
+  /** Steps that the search may take for each level. Default: a billion for a claim, up to a minute, and fewer for others. */
   readonly stepsMax?: number;
+  /** Leave levels undecided that say nothing about a claim. Default: false. */
+  readonly onlyClaims?: boolean;
 }
 
 const STEPS_MAX = 1e9;
@@ -43,7 +45,7 @@ const informationalStepsMax = (history: TxnHistory): number => 3e7 + 20 * histor
 
 /** @throws RangeError if the claim names a level that is not decided; `levelProblems` lists those beforehand. */
 export const checkIsolation = (history: TxnHistory, options: IsolationOptions): Verdict<IsolationDetails> => {
-  const { workload, consistency = ["strict-serializable"], stepsMax } = options;
+  const { workload, consistency = ["strict-serializable"] } = options;
   if (history.workload !== workload) {
     throw new RangeError(`the history was read as ${history.workload}, not as ${workload}`);
   }
@@ -63,7 +65,7 @@ export const checkIsolation = (history: TxnHistory, options: IsolationOptions): 
   const counted =
     workload === "list-append" ? { ...empty, lostAppends: countLostAppends(history, observed.writers) } : empty;
   if (observed.committed.txns === 0) return unknown("no transaction committed: there was nothing to check", counted);
-  return verdict(history, observed, claimed, counted, stepsMax);
+  return verdict(history, observed, claimed, counted, options);
 };
 
 /** Without invocations and times, the order of a file says nothing about real time: it may list session after session. */
@@ -106,19 +108,22 @@ const verdict = (
   observed: Observed,
   claimed: readonly Level[],
   empty: IsolationDetails,
-  budget: number | undefined,
+  { stepsMax: budget, onlyClaims = false }: IsolationOptions,
 ): Verdict<IsolationDetails> => {
   const { committed, findings, writers } = observed;
   const levels = levelsShownBy(history);
   const stepsMax = budget ?? STEPS_MAX;
+  // The same rule with a given order is often the fastest way to decide a claim.
+  const provesClaim = (level: Level): boolean =>
+    claimed.some((claim) => claim.rule === level.rule && implies(level, claim));
   const decisions = decideAll(committed, {
     levels,
     known: knownViolations(observed),
-    // The same rule with another order is often the fastest way to decide a claim.
-    stepsMax: (level) =>
-      claimed.some((claim) => claim.rule === level.rule && implies(level, claim))
-        ? stepsMax
-        : (budget ?? informationalStepsMax(history)),
+    stepsMax: (level) => {
+      if (provesClaim(level)) return stepsMax;
+      if (onlyClaims && !claimed.some((claim) => implies(claim, level))) return null;
+      return budget ?? informationalStepsMax(history);
+    },
   });
   const those = (is: Decision["is"]): readonly Level[] => levels.filter((level) => decisions.get(level)!.is === is);
   const violated = those("violated");

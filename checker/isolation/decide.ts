@@ -58,7 +58,8 @@ export interface Questions {
   /** The weakest first. */
   readonly levels: readonly Level[];
   readonly known: ReadonlyMap<Level, Decision>;
-  readonly stepsMax: (level: Level) => number;
+  /** null: the level is not searched, and stays unknown unless another one decides it. */
+  readonly stepsMax: (level: Level) => number | null;
 }
 
 /**
@@ -83,14 +84,19 @@ export const decideAll = (
   const refuteWith = (txns: readonly number[]): void => {
     const part = restrict(committed, txns);
     for (const level of levels) {
-      if (isOpen(level) && decide(part, level, stepsMax(level)).is === "violated") settle(level, violated(txns));
+      if (isOpen(level) && decide(part, level, stepsMax(level) ?? 0).is === "violated") settle(level, violated(txns));
     }
   };
+  for (const level of levels) if (stepsMax(level) === null) found.set(level, { is: "unknown" });
   for (const [level, decision] of known) settle(level, decision);
   // Starts with the strongest level, because databases usually keep their promises.
-  for (let next = levels.at(-1); next !== undefined; next = nextOf(levels.filter((level) => !found.has(level)))) {
+  for (
+    let next = levels.findLast((level) => stepsMax(level) !== null);
+    next !== undefined;
+    next = nextOf(levels.filter((level) => !found.has(level)))
+  ) {
     if (found.has(next)) continue;
-    const decision = decide(committed, next, stepsMax(next));
+    const decision = decide(committed, next, stepsMax(next)!);
     settle(next, decision);
     if (decision.is === "violated" && committed.txns > PART_MAX && decision.txns.length <= PART_MAX)
       refuteWith(decision.txns);

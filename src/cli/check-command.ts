@@ -18,7 +18,7 @@ import type { IsolationDetails } from "../../checker/isolation/details.js";
 import type { Verdict } from "../../checker/verdict.js";
 import type { BankOptions } from "../../checker/workload/bank.js";
 import { bankOptionsOf, detectWorkload } from "../../checker/workload/detect.js";
-import { checkerForWorkload, type CheckableWorkload } from "../../checker/workload/workload.js";
+import { checkerForWorkload, checkWorkload, type CheckableWorkload } from "../../checker/workload/workload.js";
 import { checkStream } from "../run/check-stream.js";
 import { checkLinearizableInParallel } from "../run/check-in-parallel.js";
 import { RUN_FILES } from "../run/files.js";
@@ -148,6 +148,9 @@ async function checkInput(path: string, flags: CheckFlags): Promise<CheckResult>
   return (await checkWhileReading(path, flags, options)) ?? (await checkLoaded(path, options, flags));
 }
 
+/** Workloads for models whose search often runs out of its budget. */
+const WITHOUT_SEARCH: { readonly [model: string]: string } = { set: "set-full", counter: "counter", queue: "queue" };
+
 const HINT_STEPS_MAX = 1_000_000;
 
 /** Larger files are checked while they are read, because loading them needs more than a gigabyte of memory. */
@@ -265,6 +268,7 @@ async function checkRead(
     | undefined;
   if (run === null && model?.model === "none") throw refuseOperations(path, history);
   const isInvalidRegister = decided["linearizable"]?.valid === "invalid";
+  const cheaper = decided["linearizable"]?.valid === "unknown" ? WITHOUT_SEARCH[model?.model ?? ""] : undefined;
   const isSuspected = verdict.verdicts.some(({ suspicion }) => suspicion !== undefined);
   const input: Input = {
     format: FORMATS[read.format],
@@ -273,6 +277,8 @@ async function checkRead(
       ...read.notes,
       ...(workload?.name === "bank" && run === null ? [describeBank(workload)] : []),
       ...(options.initial === null && isInvalidRegister && !isSuspected ? initialHint(history) : []),
+      ...(options.initial === null && details !== null ? initialHintForTransactions(history, details) : []),
+      ...(cheaper === undefined ? [] : [`--workload ${cheaper} finds the usual violations without a search`]),
     ],
     detected: options.subject === null,
   };
@@ -308,13 +314,26 @@ function initialHint(history: History): readonly string[] {
   ];
 }
 
+function initialHintForTransactions(
+  history: History,
+  { workload, models, counts }: IsolationDetails,
+): readonly string[] {
+  if (workload !== "rw-register" || counts["garbage-read"] === undefined) return [];
+  const again = { name: workload, consistency: models, onlyClaims: true, stepsMax: 100 * HINT_STEPS_MAX };
+  return checkWorkload(withInitial(history, { is: "observed" }), again).valid === "valid"
+    ? [
+        "the only contradiction is that values were read and never written: if they existed before the test, add --initial observed",
+      ]
+    : [];
+}
+
 /** Determines the workload and the model from the flags or the operations. */
 function subjectIn(read: ReadResult & { ok: true }, options: CheckCommandOptions, flags: CheckFlags): CheckSubject {
   const subject = subjectWithoutBudget(read, options, flags);
   const { workload } = subject;
   const { stepsMax } = options.search;
-  if (workload === null || !("consistency" in workload) || stepsMax === undefined) return subject;
-  return { ...subject, workload: { ...workload, stepsMax } };
+  if (workload === null || !("consistency" in workload)) return subject;
+  return { ...subject, workload: { ...workload, stepsMax, onlyClaims: flags.onlyClaims } };
 }
 
 function subjectWithoutBudget(

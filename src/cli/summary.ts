@@ -155,7 +155,7 @@ function describeStrongest(verdicts: readonly Verdict<unknown>[]): string | null
   if (transactions?.strongest !== undefined && transactions.strongest.length > 0)
     return transactions.undecided === undefined || transactions.undecided.length === 0
       ? `at most ${listed(transactions.strongest)}`
-      : `${listed(transactions.strongest)}; not decided within --budget: ${listed(transactions.undecided)}`;
+      : `${listed(transactions.strongest)}; not decided: ${listed(transactions.undecided)}`;
   if (registers?.holds !== undefined && registers.holds.length > 0) return listed(registers.holds);
   // For other objects than registers, only linearizability is decided.
   const possible = registers?.possible?.filter((model) => model !== "linearizable") ?? [];

@@ -60,3 +60,12 @@ test.each([3, 20, 100])("seeing only a part of a transaction with %i writes is f
   expect(violated(`r 1 1, r ${size - 1}`)).toEqual(["monotonic-atomic-view"]);
   expect(violated(`r ${size - 1}, r 1 1`)).toEqual(["read-atomic"]);
 });
+
+test("with onlyClaims, claims get the same verdicts and stronger rules stay undecided", () => {
+  const read = recordSnapshots(3, 60);
+  for (const { name } of levels) {
+    const consistency = [name];
+    expect(check(read, { consistency, onlyClaims: true }).valid, name).toBe(check(read, { consistency }).valid);
+  }
+  expect(check(read, { consistency: ["read-atomic"], onlyClaims: true }).details.undecided).toContain("serializable");
+});
