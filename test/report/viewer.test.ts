@@ -129,6 +129,18 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     await page.close();
   });
 
+  test("the page says what was assumed about a file, and which levels it cannot show", async () => {
+    const { page, complaints } = await open();
+    await drop(page, "texts.edn", Buffer.from(EDN.replace(":read, :value 1", ':read, :value "1"')));
+    await page.waitForSelector("html[data-timeline=drawn]");
+    expect(await verdict(page)).toMatch(/^Valid: /);
+    expect(await page.locator("#checks").innerText()).toContain("texts of numbers count as numbers");
+    await drop(page, "sessions.txt", Buffer.from("w(0,1,0,0)\nr(0,1,1,1)\n"));
+    await expect.poll(() => page.locator(".levels").textContent()).toContain("Strict serializablenot decided");
+    expect(complaints).toEqual([]);
+    await page.close();
+  });
+
   test("gzip and transactions are detected, and selecting another workload checks the history again", async () => {
     const { page, complaints } = await open();
     await drop(page, "skew.jsonl.gz", gzipSync(SKEW));
