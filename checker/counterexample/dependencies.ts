@@ -2,7 +2,7 @@
 
 import { type Step, classify } from "../graph/cycle.js";
 import { PROCESS, REALTIME, RW, WR, WW } from "../graph/edges.js";
-import { CYCLE_SPECS } from "../graph/specs.js";
+import { BASES } from "../graph/specs.js";
 import type { Json } from "../history/event.js";
 import { mopValue, NOT_INVOKED, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
 import type { Committed } from "../isolation/committed.js";
@@ -22,8 +22,9 @@ export const explainDerivation = (
   for (const { from } of cut.flat()) names.name(committed.id[from]!);
   const text = new DependencyText(history, committed, derivation, names);
   const shown = cut.map((cycle) => cycle.map((one) => text.edge(one)));
-  const types = cycles.map(typeOf);
-  const type = types.sort((a, b) => severity(b) - severity(a))[0]!;
+  // The cycles that rule out other orders of versions are a part of the proof.
+  const excluded = derivation.forced.map(({ because }) => because).filter(({ length }) => length > 1);
+  const type = commonType([...cycles, ...excluded].map(typeOf));
   const because = either === null ? describeCycle(shown[0]!, cycles[0]!.length) : text.either(either, shown);
   const transactions = names.shown();
   return { type, because, transactions, edges: shown.flat(), omitted: committed.txns - transactions.length };
@@ -39,8 +40,12 @@ const typeOf = (cycle: Cycle): string => {
   return classify(steps) ?? "G0";
 };
 
-/** Types are searched from the clearest to the least clear; either of two cycles proves no more than the less clear one. */
-const severity = (type: string): number => CYCLE_SPECS.findIndex((spec) => spec.type === type);
+/** Alternative cycles prove only the mildest of their kinds, and need the orders of all. */
+const commonType = (types: readonly string[]): string => {
+  const order = ["-realtime", "-process"].find((suffix) => types.some((type) => type.endsWith(suffix))) ?? "";
+  const kinds = types.map((type) => type.replace(/-(?:realtime|process)$/, ""));
+  return BASES.findLast(({ type }) => kinds.includes(type))!.type + order;
+};
 
 /** "T1 precedes T2, because ...; yet T2 precedes T1, because ..." `length`: of the whole cycle. */
 export const describeCycle = (edges: readonly ShownEdge[], length = edges.length): string => {

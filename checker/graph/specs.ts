@@ -24,7 +24,8 @@ const SUFFIXES = { "": 0, "-process": PROCESS, "-realtime": REALTIME } as const;
 const ITEM = WW | WR;
 const ALL = WW | WR | WWP | WRP;
 
-const BASES: readonly CycleSpec[] = [
+/** The kinds of cycles, the gravest first. */
+export const BASES: readonly CycleSpec[] = [
   { type: "G0", plain: WW | WWP, anti: 0, mode: "none", required: [] },
   { type: "G1c", plain: ALL, anti: 0, mode: "none", required: [WR | WRP] },
   { type: "G-single-item", plain: ITEM, anti: RW, mode: "one", required: [] },

@@ -69,3 +69,10 @@ test("with onlyClaims, claims get the same verdicts and stronger rules stay unde
   }
   expect(check(read, { consistency: ["read-atomic"], onlyClaims: true }).details.undecided).toContain("serializable");
 });
+
+test("every anomaly of a store with snapshot isolation is named as write skew", () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const { anomalyTypes } = check(recordSnapshots(seed, 40)).details;
+    expect(new Set(anomalyTypes.map((type) => type.replace("-process", "")))).toEqual(new Set(["G2-item"]));
+  }
+});
