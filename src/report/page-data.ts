@@ -235,7 +235,7 @@ const describeLevels = ({ isolation }: CheckerDetails): Payload["levels"] => {
   return ISOLATION_LEVELS.filter(({ name }) => LEVELS.includes(name))
     .reverse()
     .map((level) => {
-      const isRefuted = refuted.has(level.name);
+      const isRefuted = ISOLATION_LEVELS.some((weaker) => refuted.has(weaker.name) && implies(level, weaker));
       const holds = !isolation.decided || held.some((stronger) => implies(stronger, level));
       return { name: capitalize(levelName(level.name)), valid: isRefuted ? "invalid" : holds ? "valid" : "unknown" };
     });

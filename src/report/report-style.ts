@@ -56,6 +56,7 @@ h1 span span{font-weight:700}
 .name:hover,.name.marked{border-color:currentColor;background:var(--soft)}
 .name:focus-visible{outline:2px solid var(--focus);border-radius:3px}
 .name.fault{color:var(--fault)}
+#checks h2{margin-top:12px}
 #checks li{display:flex;gap:8px;align-items:baseline;padding:1px 0}
 #checks li span:last-child{margin-left:auto;color:var(--dim)}
 .link{all:unset;cursor:pointer;color:var(--dim);text-decoration:underline;text-underline-offset:3px;line-height:24px}
