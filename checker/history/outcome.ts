@@ -21,7 +21,7 @@ export function typeNamed(values: Values, code: number): number | null {
 }
 
 const TAKING: ReadonlySet<string> = new Set(["dequeue", "pop", "poll", "peek"]);
-const EMPTY = /^:?(?:empty|exhausted|none|nothing|nil|null|false)$/i;
+const EMPTY = /^:?(?:|empty|exhausted|none|nothing|nil|null|false|-1)$/i;
 
 /** Replaces results such as "empty" of queues and stacks by null, unless such an element was added. Returns notes. */
 export function translateEmptyResults({ count, names, f, type, value, result, values }: OperationTable): string[] {

@@ -38,6 +38,7 @@ test.each<[what: string, text: string, verdict: string]>([
   ["a stale read after such a write", inTurn("write nil -> 5", "read nil -> nil"), "invalid"],
   ["a write of nothing that returned ok", inTurn("write 1", "write nil -> :ok", "read nil -> nil"), "valid"],
   ["a queue that says it is empty", inTurn("dequeue nil -> :empty", "enqueue 1", "dequeue nil -> 1"), "valid"],
+  ["a stack that says so with -1", inTurn("push 1", "pop nil -> 1", "pop nil -> -1"), "valid"],
   ["a queue that wrongly says so", inTurn("enqueue 1", "dequeue nil -> :empty"), "invalid"],
   ["an element that is called empty", inTurn("push :empty", "pop nil -> :empty", "pop nil -> :empty"), "invalid"],
   ["keys that are lists", inTurn("write [[a 1] 5]", "write [[a 2] 6]", "read [[a 1] nil] -> [[a 1] 5]"), "valid"],
