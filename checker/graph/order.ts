@@ -24,7 +24,8 @@ export interface OrderedGraph extends Adjacency {
 
 /** Completions of ok transactions among `members`, as (node, completion index) in order of completion. */
 const completions = (history: TxnHistory, members: Int32Array | null): { node: Int32Array; at: Int32Array } => {
-  const { byCompletion, txnType, txnCompleted } = history;
+  const { txnType, txnCompleted } = history;
+  const byCompletion = history.byCompletion();
   const count = members === null ? byCompletion.length : members.length;
   const node = new Int32Array(count);
   const at = new Int32Array(count);

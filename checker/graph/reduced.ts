@@ -10,7 +10,8 @@ import type { Order, OrderedGraph } from "./order.js";
 
 /** Calls `visit(a, b)` for each b that began after a completed, unless another ok transaction lies in between. */
 const eachRealtimeEdge = (history: TxnHistory, visit: (from: number, to: number) => void): void => {
-  const { txns, txnInvoked, txnCompleted, txnType, byCompletion } = history;
+  const { txns, txnInvoked, txnCompleted, txnType } = history;
+  const byCompletion = history.byCompletion();
   // Completed transactions that are not followed by another completed one yet.
   let buffer: number[] = [];
   let done = 0;
@@ -30,7 +31,7 @@ const eachRealtimeEdge = (history: TxnHistory, visit: (from: number, to: number)
 
 const eachProcessEdge = (history: TxnHistory, visit: (from: number, to: number) => void): void => {
   const last = new Map<number, number>();
-  for (const txn of history.byCompletion) {
+  for (const txn of history.byCompletion()) {
     if (history.txnType[txn] !== OK) continue;
     const process = history.txnProcess[txn]!;
     const before = last.get(process);

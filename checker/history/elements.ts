@@ -93,7 +93,7 @@ export class Elements {
   /** Moves the elements of a key to a larger range at the end. */
   #widen(key: number, code: number): void {
     const [start, length] = [this.#start.buffer[key]!, this.#length.buffer[key]!];
-    const wider = Math.max(2 * length, code + 1, 16);
+    const wider = Math.max(2 * length + 16, code + 1);
     if (this.#end + wider > this.#dense.length)
       this.#dense = widened(this.#dense, new Int32Array(2 * (this.#end + wider)));
     this.#dense.copyWithin(this.#end, start, start + length);

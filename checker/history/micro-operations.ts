@@ -188,12 +188,22 @@ export class MicroOperations {
         let digit = bytes[at]! - ZERO;
         for (; digit >= 0 && digit <= 9; digit = bytes[++at]! - ZERO) code = (code * 10 + digit) | 0;
         const digits = at - start;
-        // Otherwise something else than a short integer, the last item, or white space.
-        if (digit !== COMMA - ZERO || digits === 0 || digits > SHORT_INTEGER || (bytes[start] === ZERO && digits > 1)) {
+        const isLast = digit === close - ZERO;
+        // Something else than a short integer, or white space.
+        if (
+          (digit !== COMMA - ZERO && !isLast) ||
+          digits === 0 ||
+          digits > SHORT_INTEGER ||
+          (bytes[start] === ZERO && digits > 1)
+        ) {
           scanner.at = start;
           break;
         }
         items.push(code);
+        if (isLast) {
+          scanner.at = at + 1;
+          return;
+        }
         at++;
       }
       scanner.next();

@@ -235,11 +235,15 @@ export class Scanner {
 
   /** After a member of a list or map: moves to the next one, or skips the closing bracket and returns false. */
   hasMore(close: number): boolean {
-    const following = this.bytes[this.at + 1]!;
-    if (this.bytes[this.at] === COMMA && following > 0x20 && following !== close && !this.isEdn) {
-      this.at++;
-      return true;
-    }
+    const { bytes, at } = this;
+    const byte = bytes[at]!;
+    if (byte !== close && (byte !== COMMA || bytes[at + 1]! <= 0x20 || bytes[at + 1] === close || this.isEdn))
+      return this.#hasMoreAfterSpace(close);
+    this.at = at + 1;
+    return byte === COMMA;
+  }
+
+  #hasMoreAfterSpace(close: number): boolean {
     let byte = this.next();
     if (byte === close) {
       this.at++;

@@ -203,7 +203,7 @@ export class TransactionBuilder {
     const process = ofTransactions(operations.process);
     const invoked = ofTransactions(operations.invoked);
     const completed = ofTransactions(operations.completed);
-    const byCompletion = rowsByCompletion(completed);
+    let byCompletion: Int32Array | undefined;
     return {
       workload: this.workload ?? "rw-register",
       problems: this.#problems,
@@ -211,7 +211,7 @@ export class TransactionBuilder {
       txns: this.count,
       txnProcess: process,
       txnType: ofTransactions(operations.type),
-      ...invocationsOf(process, invoked, completed, byCompletion),
+      ...invocationsOf(process, invoked, completed),
       txnCompleted: completed,
       txnInvokedTime: ofTransactions(operations.invokedTime),
       txnCompletedTime: ofTransactions(operations.completedTime),
@@ -228,7 +228,7 @@ export class TransactionBuilder {
       elementValue: (element: number): Json => values.value(codes[element]!),
       lists: this.#lists.elements,
       listKey: this.#lists.key,
-      byCompletion,
+      byCompletion: () => (byCompletion ??= rowsByCompletion(completed)),
     };
   }
 }
@@ -238,13 +238,12 @@ function invocationsOf(
   process: Int32Array,
   invoked: Int32Array,
   completed: Int32Array,
-  byCompletion: Int32Array,
 ): Pick<TxnHistory, "txnInvoked" | "txnBegun"> {
   if (!invoked.some((event, txn) => event === completed[txn])) return { txnInvoked: invoked, txnBegun: invoked };
   const txnInvoked = invoked.map((event, txn) => (event === completed[txn] ? NOT_INVOKED : event));
   const txnBegun = txnInvoked.slice();
   const last = new Map<number, number>();
-  for (const txn of byCompletion) {
+  for (const txn of rowsByCompletion(completed)) {
     if (txnBegun[txn] === NOT_INVOKED) txnBegun[txn] = last.get(process[txn]!) ?? NOT_INVOKED;
     last.set(process[txn]!, completed[txn]! + 1);
   }

@@ -82,7 +82,7 @@ export interface TxnHistory {
   readonly lists: readonly (readonly number[])[];
   readonly listKey: readonly number[];
   /** Transactions in order of their completions. Those that never completed are missing. */
-  readonly byCompletion: Int32Array;
+  byCompletion(): Int32Array;
 }
 
 /** The elements that a read of a list returned. */

@@ -251,7 +251,8 @@ class Slots {
   #widen(): void {
     const wider = new Int32Array(4 * this.slots.length);
     const mask = wider.length - 1;
-    for (const entry of this.slots) {
+    for (let at = 0; at < this.slots.length; at++) {
+      const entry = this.slots[at]!;
       if (entry === 0) continue;
       const hash = this.#hash.buffer[entry - 1]!;
       let slot = (hash ^ (hash >>> 15)) & mask;

@@ -20,7 +20,8 @@ interface Timeline {
 }
 
 const timeline = (history: TxnHistory): Timeline => {
-  const { txns, txnInvoked, txnCompleted, txnType, byCompletion } = history;
+  const { txns, txnInvoked, txnCompleted, txnType } = history;
+  const byCompletion = history.byCompletion();
   const events = new Int32Array(2 * txns);
   const completion = new Int32Array(txns).fill(-1);
   let used = 0;

@@ -183,7 +183,7 @@ const sequential = (history: TxnHistory, external: External, add: Add): void => 
     else list.push(touch);
   }
   const last = new Map<number, Map<number, number>>();
-  for (const txn of history.byCompletion) {
+  for (const txn of history.byCompletion()) {
     const here = start.get(txn);
     if (here === undefined) continue;
     const process = history.txnProcess[txn]!;
