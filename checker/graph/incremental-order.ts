@@ -119,10 +119,13 @@ export class IncrementalOrder {
    */
   #reach(origin: number, bound: number, forwards: boolean): number[] | null {
     const { start, to } = forwards ? this.#out : this.#in;
-    const [first, next, end] = forwards
-      ? [this.#firstOut, this.#nextOut, this.#to]
-      : [this.#firstIn, this.#nextIn, this.#from];
-    const [position, seen, parent, parentLabel] = [this.position, this.#seen, this.#parent, this.#parentLabel];
+    const first = forwards ? this.#firstOut : this.#firstIn;
+    const next = forwards ? this.#nextOut : this.#nextIn;
+    const end = forwards ? this.#to : this.#from;
+    const position = this.position;
+    const seen = this.#seen;
+    const parent = this.#parent;
+    const parentLabel = this.#parentLabel;
     const search = ++this.#search;
     const limit = position[bound]!;
     const found = [origin];

@@ -23,6 +23,7 @@ import { Heap } from "../graph/heap.js";
 import { type Cycle, IncrementalOrder, PERMANENT } from "../graph/incremental-order.js";
 import type { Order } from "../graph/order.js";
 import { type Committed, INITIAL_VERSION, OPEN_END } from "./committed.js";
+import { countRows, pickRows } from "../history/int-columns.js";
 import { Reach } from "../graph/reach.js";
 import { shortCycle } from "../graph/short-cycle.js";
 import { addGivenOrder, linksOf, sortedBy } from "./given-order.js";
@@ -73,19 +74,18 @@ class Events {
     if (this.split) for (let txn = 0; txn < txns; txn++) edges.add(begin(txn), end(txn));
     addGivenOrder(committed, order, { begin, end, link }, edges);
     this.#addReads(edges);
-    this.#addKnownVersions(edges);
+    if (committed.cumulative) this.#addKnownVersions(edges);
     if (rule !== "parallel-snapshot") this.#addFirstOpenVersions(edges, knot);
     this.forwards = edges.forwards(this.nodes);
     this.backwards = () => edges.backwards(this.nodes);
   }
 
   #addReads(edges: EdgeList): void {
-    const { txns, readStart, readVersion, versionWriter } = this.committed;
+    const { txns, readStart, readWriter } = this.committed;
     for (let txn = 0; txn < txns; txn++) {
       for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
-        const version = readVersion[read]!;
-        if (version >= 0 && versionWriter[version] !== txn)
-          edges.add(this.end(versionWriter[version]!), this.begin(txn));
+        const writer = readWriter[read]!;
+        if (writer >= 0 && writer !== txn) edges.add(this.end(writer), this.begin(txn));
       }
     }
   }
@@ -95,8 +95,10 @@ class Events {
     const { versionWriter, versionKey, versionStart, ordered } = this.committed;
     const add = (from: number, to: number): void => edges.add(from, to);
     for (let version = 0; version < versionWriter.length; version++) {
-      const [key, writer] = [versionKey[version]!, versionWriter[version]!];
-      const [first, known] = [versionStart[key]!, ordered[key]!];
+      const key = versionKey[version]!;
+      const writer = versionWriter[version]!;
+      const first = versionStart[key]!;
+      const known = ordered[key]!;
       if (known === 0) continue;
       const before = Math.min(version, first + known) - 1;
       if (version > first) this.follow(versionWriter[before]!, writer, add);
@@ -115,7 +117,8 @@ class Events {
     const { txns, keys, versionWriter, versionStart, ordered } = this.committed;
     const writes = new Int32Array(txns).fill(-1);
     for (let key = 0; key < keys; key++) {
-      const [first, last] = [versionStart[key]! + ordered[key]!, versionStart[key + 1]!];
+      const first = versionStart[key]! + ordered[key]!;
+      const last = versionStart[key + 1]!;
       if (first === last) continue;
       for (let version = first; version < last; version++) writes[versionWriter[version]!] = key;
       // A transaction that replaced this version must not precede itself if its begin and its commit are one event.
@@ -172,7 +175,7 @@ const firstOrder = (events: Events): Int32Array | null => {
   const { txns } = committed;
   const { start, to } = forwards;
   const missing = new Int32Array(nodes);
-  for (const node of to) missing[node]!++;
+  countRows(to, missing);
   const position = new Int32Array(nodes).fill(-1);
   const obstacles = new Obstacles(events, position);
   const rank = new Int32Array(nodes).fill(-1);
@@ -235,11 +238,12 @@ class Obstacles {
     const { txns, keys, begun, ended, versionStart, versionWriter, readStart, readVersion, readWriter } =
       events.committed;
     this.deadline = ended.map((end, txn) => (end === OPEN_END ? begun[txn]! : end));
-    this.#until = versionWriter.map((txn) => begun[txn]!);
+    this.#until = pickRows(begun, versionWriter);
     // Backwards, so that the deadline of a reader is usually final before it becomes that of the writer.
     for (let txn = txns - 1; txn >= 0; txn--) {
       for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
-        const [version, writer] = [readVersion[read]!, readWriter[read]!];
+        const version = readVersion[read]!;
+        const writer = readWriter[read]!;
         if (version < 0) continue;
         if (this.deadline[txn]! < this.deadline[writer]!) this.deadline[writer] = this.deadline[txn]!;
         if (begun[txn]! > this.#until[version]!) this.#until[version] = begun[txn]!;
@@ -271,7 +275,8 @@ class Obstacles {
     const isCommit = node === this.#events.end(txn);
     if (!isCommit && this.#events.rule !== "snapshot") return -1;
     for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) {
-      const [key, version] = [writeKey[i]!, writeVersion[i]!];
+      const key = writeKey[i]!;
+      const version = writeVersion[i]!;
       // The required edges contain the known order.
       if (version < versionStart[key]! + ordered[key]!) continue;
       let obstacle = this.#olderVersion(key, version);
@@ -289,7 +294,8 @@ class Obstacles {
     let first = this.#unwritten[key]!;
     while (this.#position[end(first)]! >= 0) first++;
     this.#unwritten[key] = first;
-    const [deadline, until] = [this.deadline[versionWriter[version]!]!, this.#until[version]!];
+    const deadline = this.deadline[versionWriter[version]!]!;
+    const until = this.#until[version]!;
     // Versions are in the order in which their writers began. The closest obstacle comes first, so that those who wait
     // form a chain.
     let other = version;
@@ -477,7 +483,8 @@ class Search {
   #checkKey(key: number): boolean {
     const { readers, rule, committed } = this.#events;
     const position = this.#position;
-    const [first, last] = [committed.versionStart[key]!, committed.versionStart[key + 1]!];
+    const first = committed.versionStart[key]!;
+    const last = committed.versionStart[key + 1]!;
     this.#sortVersions(first, last);
     let isExplained = true;
     let version = INITIAL_VERSION;
@@ -542,7 +549,8 @@ class Search {
     const choice = this.#choice(version, after);
     const at = (txn: number): number => this.#position[this.#events.end(txn)]!;
     const { versionWriter } = this.#events.committed;
-    const [writer, next] = [at(versionWriter[version]!), at(versionWriter[after]!)];
+    const writer = at(versionWriter[version]!);
+    const next = at(versionWriter[after]!);
     if (at(reader) - next > next - writer) this.#shorter[choice >> 1] = opposite(choice);
   }
 
@@ -598,7 +606,8 @@ class Search {
 
   /** The choice that `version` precedes `after`. */
   #choice(version: number, after: number): Choice {
-    const [low, high] = version < after ? [version, after] : [after, version];
+    const low = Math.min(version, after);
+    const high = Math.max(version, after);
     const name = low * this.#next.length + high;
     let pair = this.#pairs.get(name);
     if (pair === undefined) {
@@ -613,7 +622,8 @@ class Search {
   }
 
   #versions(choice: Choice): readonly [earlier: number, later: number] {
-    const [low, high] = [this.#pairLow[choice >> 1]!, this.#pairHigh[choice >> 1]!];
+    const low = this.#pairLow[choice >> 1]!;
+    const high = this.#pairHigh[choice >> 1]!;
     return (choice & 1) === 0 ? [low, high] : [high, low];
   }
 
@@ -639,7 +649,8 @@ class Search {
   /** Visits the edges that follow if one version precedes the other. Stops at the first result that is not null. */
   #eachEdge<T>(earlier: number, later: number, visit: (from: number, to: number) => T | null): T | null {
     const { versionWriter, versionKey } = this.#events.committed;
-    const [writer, next] = [versionWriter[earlier]!, versionWriter[later]!];
+    const writer = versionWriter[earlier]!;
+    const next = versionWriter[later]!;
     let found = this.#events.follow(writer, next, visit);
     if (this.#events.rule === "parallel-snapshot") return found;
     this.#events.readers.each(versionKey[earlier]!, earlier, (reader) => {
@@ -692,9 +703,11 @@ class Search {
       this.#eachEdge(earlier, later, (from, to) => (from === to || reach.has(from, to) ? null : true)) === true;
     for (let i = 0; i < versions.length; i++) {
       for (let j = i + 1; j < Math.min(versions.length, i + NEIGHBOURS); j++) {
-        const [a, b] = [versions[i]!, versions[j]!];
+        const a = versions[i]!;
+        const b = versions[j]!;
         this.#order.work += 2;
-        const [forwards, backwards] = [closing(a, b), closing(b, a)];
+        const forwards = closing(a, b);
+        const backwards = closing(b, a);
         if (forwards === null && backwards === null) continue;
         const [earlier, later, edge] = backwards === null ? [b, a, forwards!] : [a, b, backwards];
         // If both orders close a cycle, adding the edges of one shows the cycle of the other.
