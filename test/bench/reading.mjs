@@ -3,7 +3,7 @@
 //
 //   npm run build && node test/bench/reading.mjs [operations ...]       default 10000 to 1000000; 10000000 takes minutes
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { createReadStream, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -79,14 +79,12 @@ async function readHistory(file) {
 }
 
 /** Reads in chunks, because Node.js limits the length of a string. */
-function parseLines(file) {
-  const bytes = readFileSync(file);
-  let events = 0;
-  for (let at = 0; at < bytes.length; ) {
-    const end = bytes.indexOf(10, Math.min(at + (1 << 20), bytes.length - 1)) + 1;
-    for (const line of bytes.toString("latin1", at, end).split("\n"))
-      if (line !== "") events += JSON.parse(line) ? 1 : 0;
-    at = end;
+async function parseLines(file) {
+  let [events, rest] = [0, ""];
+  for await (const chunk of createReadStream(file, { encoding: "latin1", highWaterMark: 1 << 20 })) {
+    const lines = `${rest}${chunk}`.split("\n");
+    rest = lines.pop();
+    for (const line of lines) events += JSON.parse(line) ? 1 : 0;
   }
   if (events === 0) throw new Error("no events");
 }
