@@ -45,7 +45,6 @@ const ENTRY_POINTS = [
   "src/experiment/simulation-worker",
   "src/index",
   "src/replica/main",
-  "src/run/key-worker",
   "src/vitest",
 ];
 /** Packages that most commands load. They are bundled, because opening their hundreds of files takes longer than most commands. */
@@ -59,36 +58,42 @@ const REQUIRE = {
   js: 'import { createRequire as requireFrom } from "node:module"; const require = requireFrom(import.meta.url);',
 };
 
-const programs = await build({
-  entryPoints: ENTRY_POINTS.map((name) => fromRoot(`${name}.ts`)),
-  absWorkingDir: fromRoot(""),
-  outdir: fromRoot("dist"),
-  outbase: fromRoot(""),
-  chunkNames: "chunks/[name]-[hash]",
-  bundle: true,
-  splitting: true,
-  external: EXTERNAL,
-  platform: "node",
-  format: "esm",
-  target: "node20",
-  metafile: true,
-  write: false,
-  logLevel: "warning",
-});
+const bundlePrograms = (names) =>
+  build({
+    entryPoints: names.map((name) => fromRoot(`${name}.ts`)),
+    absWorkingDir: fromRoot(""),
+    outdir: fromRoot("dist"),
+    outbase: fromRoot(""),
+    chunkNames: "chunks/[name]-[hash]",
+    bundle: true,
+    splitting: true,
+    // Replaces constants by their values.
+    minifySyntax: true,
+    external: EXTERNAL,
+    platform: "node",
+    format: "esm",
+    target: "node20",
+    metafile: true,
+    write: false,
+    logLevel: "warning",
+  });
+const programs = await bundlePrograms(ENTRY_POINTS);
+// It uses a part of the checkers. Sharing that part would split the reader into two files, and calls between files are slower.
+const keyWorker = await bundlePrograms(["src/run/key-worker"]);
 note(programs);
 mkdirSync(fromRoot("dist/chunks"), { recursive: true });
 // esbuild declares constants, arrow functions and classes with `var`, so V8 would load them from memory at every use. Reading a
 // history then takes 10 % longer. Files that have real variables at their top level stay as they are, and so do other packages.
 const hasOnlyConstants = (source) =>
   !source.includes("node_modules/") && !/^(?:export )?let /m.test(readFileSync(fromRoot(source), "utf8"));
-for (const { path, text } of programs.outputFiles) {
+for (const { path, text } of [...programs.outputFiles, ...keyWorker.outputFiles]) {
   let isConstant = false;
   const lines = text.split("\n").map((line) => {
     const [, source] = /^\/\/ (\S+\.(?:ts|[cm]?js))$/.exec(line) ?? [];
     if (source !== undefined) isConstant = hasOnlyConstants(source);
     return isConstant ? line.replace(/^var (?=(?:\w+|\[[\w, ]+\]) = )/, "const ") : line;
   });
-  if (text.includes("var __require =")) lines.splice(text.startsWith("#!") ? 1 : 0, 0, REQUIRE.js);
+  if (text.includes(" __require = ")) lines.splice(text.startsWith("#!") ? 1 : 0, 0, REQUIRE.js);
   writeFileSync(path, lines.join("\n"));
 }
 for (const name of readdirSync(fromRoot("dist/chunks")))
