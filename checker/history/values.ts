@@ -86,9 +86,8 @@ export class Values {
   /** @throws RangeError for numbers that are not finite */
   code(value: Json): number {
     if (typeof value === "number") return this.#ofNumber(value);
-    if (value === null || typeof value !== "object") {
-      return this.#ofJson(JSON.stringify(value));
-    }
+    if (value === null) return NULL;
+    if (typeof value !== "object") return this.#ofJson(JSON.stringify(value));
     if (isArray(value)) {
       const codes = value.map((member) => this.code(member));
       return this.ofList(codes, 0, codes.length);
