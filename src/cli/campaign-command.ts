@@ -47,10 +47,9 @@ import { findChangeSince, readProgramState } from "../experiment/program-state.j
 import type { Database } from "../run/database.js";
 import { hasCustomParts } from "../spec/test.js";
 import { quoteArgument } from "../client/quote-argument.js";
-import { relativePath } from "./run-many.js";
+import { relativePath } from "./progress-text.js";
 import { requireResources } from "./requirements.js";
 import { handleShutdown } from "./signals.js";
-import { packageFile } from "../../nemesis/host/package-file.js";
 
 interface Flags extends RunFlagValues {
   readonly for?: string;
@@ -69,7 +68,6 @@ interface Flags extends RunFlagValues {
 }
 
 const DEFAULT_TIME = "10m";
-const PROGRAM = packageFile("dist/src/cli/main.js");
 
 export function campaignCommand(version: string): Command {
   const command = new Command()
@@ -189,7 +187,6 @@ async function run(
       unknownMax,
       known,
       jobs,
-      program: PROGRAM,
       signal: shutdown.signal,
       onBlock: (block) => log(describeBlock(tests[block.test]?.name ?? "", block)),
     });
@@ -256,7 +253,6 @@ async function findFirstBadCommit(
       suite: loaded.loaded.file,
       failures: [first, ...same],
       runs: runs ?? BISECT_RUNS,
-      program: PROGRAM,
       signal: shutdown.signal,
       log,
     });

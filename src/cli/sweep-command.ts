@@ -34,7 +34,9 @@ import { renderPlot, choosePlot } from "../experiment/plot.js";
 import type { SweepReport } from "../experiment/recommendation.js";
 import { formatSweep } from "../experiment/sweep-text.js";
 import { DATABASES } from "../database/catalogue.js";
-import { runMany, TimeEstimate, relativePath } from "./run-many.js";
+import { runSweep } from "../experiment/run-sweep.js";
+import { handleShutdown } from "./signals.js";
+import { TimeEstimate, relativePath } from "./progress-text.js";
 import { EXIT, exitCodeOf, UsageError } from "./exit.js";
 import { SETTING_NAMES } from "../config/protocol-flags.js";
 import { REFERENCE_DB } from "../config/external-test.js";
@@ -129,7 +131,12 @@ async function sweep(flags: Flags, args: readonly string[], version: string): Pr
   }
   const quiet = flags.quiet === true || flags.json === true;
   const log = (line: string): void => void (quiet || process.stderr.write(`${line}\n`));
-  const report = await runUntilDistinct(dir, begin.plan, { jobs, withinMs, log });
+  const shutdown = handleShutdown((name) =>
+    log(`\n${name}: stopping the runs in progress (repeat to exit immediately)`),
+  );
+  const report = await runUntilDistinct(dir, begin.plan, { jobs, withinMs, signal: shutdown.signal, log }).finally(() =>
+    shutdown.release(),
+  );
   if (flags.plot !== undefined) await drawPlot(flags.plot, report);
   if (flags.json === true) process.stdout.write(`${JSON.stringify({ dir, ...report })}\n`);
   else {
@@ -146,13 +153,14 @@ interface SweepControl {
   readonly jobs: number;
   /** Maximum time for additional runs, if the planned ones do not distinguish the fastest settings. */
   readonly withinMs: number;
+  readonly signal: AbortSignal;
   readonly log: (line: string) => void;
 }
 
 async function runUntilDistinct(
   dir: string,
   planned: SweepPlan,
-  { jobs, withinMs, log }: SweepControl,
+  { jobs, withinMs, signal, log }: SweepControl,
 ): Promise<SweepReport> {
   const settings = planned.settings.map((setting) => ({ ...planned.fixed, ...setting }));
   const databases = await loadDatabases(settings);
@@ -169,13 +177,13 @@ async function runUntilDistinct(
       `${plan.settings.length} settings, ${plan.repeat} run${plan.repeat === 1 ? "" : "s"} each, seed ${plan.seed}; ${tasks.length} to do, in ${relativePath(dir)}`,
     );
     const onEnd = progressOf(plan, new TimeEstimate(jobs, earlier), log);
-    await runMany({ dir, plan, tasks, jobs, evaluation: "figures", isKept: () => true, log, onEnd });
+    await runSweep({ dir, plan, tasks, jobs, signal, onEnd });
     const report = await collectSweep(dir, plan, configs);
     const spentMs = performance.now() - began;
     const affordable = Math.floor(((withinMs - spentMs) * plan.repeat) / spentMs);
     const more = Math.min(Math.ceil(plan.repeat / 2), affordable);
     const isOpen = report.recommendations.some((one) => one.isOpen);
-    if (!isOpen || more < 1 || report.finished < report.planned) return report;
+    if (!isOpen || more < 1 || signal.aborted || report.finished < report.planned) return report;
     plan = { ...plan, repeat: plan.repeat + more };
     writePlan(dir, plan);
   }

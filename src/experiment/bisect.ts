@@ -11,7 +11,7 @@ import { promisify } from "node:util";
 import { execa } from "execa";
 import { errorMessage } from "../../checker/base/text.js";
 import type { KnownFailure } from "./campaign-file.js";
-import { RealRuns } from "./real-runs.js";
+import { withRunner } from "./runner.js";
 import { UsageError } from "../core/usage-error.js";
 
 export interface BisectOptions {
@@ -24,7 +24,6 @@ export interface BisectOptions {
   readonly failures: readonly [KnownFailure, ...KnownFailure[]];
   /** Runs without the failure after which a commit counts as good. */
   readonly runs: number;
-  readonly program: string;
   readonly signal: AbortSignal;
   readonly log: (text: string) => void;
 }
@@ -72,12 +71,9 @@ const describe = (commit: string): Promise<string> => git("log", "-1", "--format
 
 /** Whether a run of this commit shows the failure; null: interrupted. */
 async function showsFailure(commit: string, options: BisectOptions): Promise<boolean | null> {
-  const { build, suite, failures, runs, program, signal } = options;
+  const { build, suite, failures, runs, signal } = options;
   const out = mkdtempSync(join(tmpdir(), "kvtest-bisect-"));
   const tree = join(out, "tree");
-  const real = new RealRuns(program, out);
-  const stop = (): void => real.stop();
-  signal.addEventListener("abort", stop, { once: true });
   try {
     await git("worktree", "add", "--detach", tree, commit);
     if (build !== null) {
@@ -104,17 +100,17 @@ async function showsFailure(commit: string, options: BisectOptions): Promise<boo
         "--seed",
         String(seed + Math.floor(run / failures.length)),
       ];
-      const ended = await real.run([...args, "--out", join(out, "runs")], "outcome");
-      if (ended.is === "stopped") return null;
-      if (ended.is === "failed") throw new UsageError("cannot bisect:", [`${commit}: ${ended.error}`]);
+      const ended = await withRunner({ label: out, jobs: 1, signal }, (start) =>
+        start({ args: [...args, "--out", join(out, "runs")] }, "outcome"),
+      );
+      if (ended === null) return null;
+      if (ended.result === null) throw new UsageError("cannot bisect:", [`${commit}: ${ended.error}`]);
       if (ended.result.violations.some((found) => found.checker === checker)) return true;
       if (ended.result.status === "valid") isConfirmed = true;
     }
     if (isConfirmed) return false;
     throw new UsageError("cannot bisect:", [`${commit}: no run was valid, and none showed the failure`]);
   } finally {
-    signal.removeEventListener("abort", stop);
-    await real.close();
     if (existsSync(tree)) await git("worktree", "remove", "--force", tree);
     rmSync(out, { recursive: true, force: true });
   }

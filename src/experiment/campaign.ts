@@ -18,9 +18,8 @@ import {
   shardFileName,
 } from "./campaign-file.js";
 import { compareProgramStates, findChangeSince } from "./program-state.js";
-import { RealRuns } from "./real-runs.js";
+import { type EndedRun, type Runner, withRunner } from "./runner.js";
 import type { RunOutcome } from "./run-outcome.js";
-import { SimulationPool } from "./simulation-pool.js";
 
 export interface CampaignTest {
   readonly name: string;
@@ -45,8 +44,6 @@ export interface RunShardOptions {
   readonly known: readonly KnownFailure[];
   /** Number of parallel runs. Half as many for real clusters, which consist of several processes. */
   readonly jobs: number;
-  /** Path of kvtest's main.js. */
-  readonly program: string;
   readonly signal: AbortSignal;
   readonly onBlock: (block: CampaignBlock) => void;
 }
@@ -61,7 +58,7 @@ const FAILURES_MAX = 4;
 export async function runShard(
   options: RunShardOptions,
 ): Promise<{ readonly file: string } | { readonly problem: string }> {
-  const { out, header, tests, budget, unknownMax, signal } = options;
+  const { out, header, tests, budget, unknownMax, jobs, signal } = options;
   const file = join(out, shardFileName(header.shard));
   const complete = { ...header, tests: tests.map(describeTest) };
   const earlier = existsSync(file) ? readShardFile(file) : null;
@@ -74,16 +71,12 @@ export async function runShard(
   const append = openShardFile(file);
   if (earlier === null) append(complete);
   append({ is: "begin", budget, unknownMax });
-  const shard = new ShardRun(options, { file, append }, earlier?.blocks ?? []);
-  const stop = (): void => shard.stop();
-  signal.addEventListener("abort", stop, { once: true });
-  try {
+  const isFinished = await withRunner({ label: file, jobs, signal }, async (run) => {
+    const shard = new ShardRun(options, { file, append, run }, earlier?.blocks ?? []);
     await shard.recheck(earlier?.known.filter(({ status }) => status !== "unknown") ?? []);
-    if ((await shard.run()) && findChangeSince(header.program) === null) append({ is: "end" });
-  } finally {
-    signal.removeEventListener("abort", stop);
-    await shard.close();
-  }
+    return shard.run();
+  });
+  if (isFinished && findChangeSince(header.program) === null) append({ is: "end" });
   return { file };
 }
 
@@ -120,30 +113,26 @@ interface TestProgress {
   keptFolders: number;
 }
 
-interface Ended {
-  readonly outcome: RunOutcome | null;
-  readonly error: string | null;
-  readonly costMs: number;
-  readonly dir: string | null;
-}
+type Ended = EndedRun<RunOutcome>;
 
-interface ShardOutput {
+interface ShardContext {
   readonly file: string;
   readonly append: ReturnType<typeof openShardFile>;
+  readonly run: Runner;
 }
 
 class ShardRun {
   readonly #options: RunShardOptions;
   readonly #file: string;
   readonly #progress: readonly TestProgress[];
-  readonly #append: ShardOutput["append"];
-  #pool: SimulationPool | null = null;
-  #real: RealRuns | null = null;
+  readonly #append: ShardContext["append"];
+  readonly #run: Runner;
 
-  constructor(options: RunShardOptions, { file, append }: ShardOutput, blocks: readonly CampaignBlock[]) {
+  constructor(options: RunShardOptions, { file, append, run }: ShardContext, blocks: readonly CampaignBlock[]) {
     this.#options = options;
     this.#file = file;
     this.#append = append;
+    this.#run = run;
     this.#progress = options.tests.map((test, i) => {
       const own = blocks.filter((block) => block.test === i);
       return {
@@ -153,16 +142,6 @@ class ShardRun {
         keptFolders: own.flatMap(({ failures }) => failures).filter(({ dir }) => dir !== null).length,
       };
     });
-  }
-
-  stop(): void {
-    void this.#pool?.close();
-    this.#real?.stop();
-  }
-
-  async close(): Promise<void> {
-    await this.#pool?.close();
-    await this.#real?.close();
   }
 
   /** Repeats known failures, each in one shard. `done`: those that were repeated before an interruption. */
@@ -176,7 +155,7 @@ class ShardRun {
       const ended = await this.#runOnce(test, failure.seed);
       if (ended === null) return;
       this.#removeFolder(ended);
-      this.#append({ is: "known", ...failure, status: ended.outcome?.status ?? "unknown" });
+      this.#append({ is: "known", ...failure, status: ended.result?.status ?? "unknown" });
     }
   }
 
@@ -248,11 +227,11 @@ class ShardRun {
   #summarize(progress: TestProgress, ended: readonly Ended[]): Omit<CampaignBlock, "is" | "test" | "first" | "tookMs"> {
     const { header } = this.#options;
     const first = progress.done - ended.length;
-    const outcomes = ended.flatMap(({ outcome }) => outcome ?? []);
+    const outcomes = ended.flatMap(({ result }) => result ?? []);
     const counted = (status: RunOutcome["status"]): number => outcomes.filter((one) => one.status === status).length;
     const vacuous = outcomes.filter((one) => one.vacuous !== null).length;
-    const failures = ended.flatMap(({ outcome, costMs, dir }, i) =>
-      (outcome?.violations ?? []).map((found) => ({
+    const failures = ended.flatMap(({ result, costMs, dir }, i) =>
+      (result?.violations ?? []).map((found) => ({
         ...found,
         seed: seedAt(header, first + i),
         costMs: Math.round(costMs),
@@ -306,24 +285,12 @@ class ShardRun {
   }
 
   /** Returns null if the run was interrupted. */
-  async #runOnce(test: CampaignTest, seed: number): Promise<Ended | null> {
-    const { program, jobs } = this.#options;
-    if (test.simulate !== null) {
-      this.#pool ??= new SimulationPool(jobs, this.#file);
-      const job = { ...test.simulate(seed), allowVacuous: test.allowVacuous, evaluation: "outcome" } as const;
-      const reply = await this.#pool.simulate(job);
-      if (reply.is === "stopped") return null;
-      if (reply.is === "failed") return { outcome: null, error: reply.error, costMs: 0, dir: null };
-      return { outcome: reply.result, error: null, costMs: reply.cpuMs, dir: null };
-    }
-    this.#real ??= new RealRuns(program, this.#file);
-    const began = performance.now();
-    const out = join(dirname(this.#file), "runs");
-    const ended = await this.#real.run([...test.args, "--seed", String(seed), "--out", out], "outcome");
-    const costMs = performance.now() - began;
-    if (ended.is === "stopped") return null;
-    if (ended.is === "failed") return { outcome: null, error: ended.error, costMs, dir: null };
-    return { outcome: ended.result, error: null, costMs, dir: ended.dir };
+  #runOnce({ simulate, allowVacuous, args }: CampaignTest, seed: number): Promise<Ended | null> {
+    const where = ["--seed", String(seed), "--out", join(dirname(this.#file), "runs")];
+    return this.#run(
+      simulate === null ? { args: [...args, ...where] } : { ...simulate(seed), allowVacuous },
+      "outcome",
+    );
   }
 }
 
