@@ -78,7 +78,7 @@ const levelsShownBy = ({ txns, txnInvoked, txnCompletedTime }: TxnHistory): read
 
 const levelOf = (name: string): readonly Level[] => {
   const named = levelNamed(name);
-  return named.is === "level" ? [named.level] : [];
+  return named.kind === "level" ? [named.level] : [];
 };
 
 const describeProblems = (history: TxnHistory): string => {
@@ -127,7 +127,8 @@ const verdict = (
       return budget ?? informationalStepsMax(history);
     },
   });
-  const those = (is: Decision["is"]): readonly Level[] => levels.filter((level) => decisions.get(level)!.is === is);
+  const those = (kind: Decision["kind"]): readonly Level[] =>
+    levels.filter((level) => decisions.get(level)!.kind === kind);
   const violated = those("violated");
   const not = weakestOf(violated);
 
@@ -144,7 +145,7 @@ const verdict = (
       candidates.push(...candidatesOf(history, writers, missedOwnWrites, [type]));
     }
   }
-  const broken = claimed.filter((level) => decisions.get(level)!.is === "violated");
+  const broken = claimed.filter((level) => decisions.get(level)!.kind === "violated");
   const isForbidden = (level: Level): boolean => broken.some((one) => implies(one, level));
   const weakest = not.toSorted((a, b) => Number(isForbidden(b)) - Number(isForbidden(a)));
   for (const { part, level } of findContradictions(observed, decisions, weakest, broken, stepsMax)) {
@@ -155,7 +156,7 @@ const verdict = (
   }
   const { anomalies, txns } = selectAnomalies(history, candidates);
 
-  const open = claimed.filter((level) => decisions.get(level)!.is === "unknown");
+  const open = claimed.filter((level) => decisions.get(level)!.kind === "unknown");
   const status = broken.length > 0 ? "invalid" : open.length > 0 ? "unknown" : "valid";
   const strongest = strongestOf(those("holds"));
   const names = (levels: readonly Level[]): readonly string[] => levels.map(({ name }) => name).sort();
@@ -197,7 +198,7 @@ const describeLostAppends = (found: LostAppends | undefined): string =>
 const knownViolations = ({ findings, missedOwnWrites }: Observed): ReadonlyMap<Level, Decision> => {
   const known = new Map<Level, Decision>();
   const violate = (name: string): void => {
-    for (const level of levelOf(name)) known.set(level, { is: "violated", txns: [] });
+    for (const level of levelOf(name)) known.set(level, { kind: "violated", txns: [] });
   };
   if (missedOwnWrites.types.length > 0) violate("read-committed");
   for (const type of findings.types) if (FORBIDDEN_FROM[type] !== undefined) violate(FORBIDDEN_FROM[type]);
@@ -220,7 +221,7 @@ const findContradictions = (
   stepsMax: number,
 ): readonly Contradiction[] => {
   const found: Contradiction[] = [];
-  const violates = (part: Committed, level: Level): boolean => decide(part, level, stepsMax).is === "violated";
+  const violates = (part: Committed, level: Level): boolean => decide(part, level, stepsMax).kind === "violated";
   const add = (whole: Committed, txns: readonly number[], level: Level): void => {
     // A proof that goes through many possible writers is too expensive to repeat.
     const isCheap = whole.alternatives === null || txns.length <= WRITERS_MAX;
@@ -234,7 +235,7 @@ const findContradictions = (
   for (const level of weakest) {
     const decision = decisions.get(level)!;
     // Proven by single reads.
-    if (decision.is !== "violated" || decision.txns.length === 0) continue;
+    if (decision.kind !== "violated" || decision.txns.length === 0) continue;
     const isShown = ({ part, level: other }: Contradiction): boolean =>
       part.alternatives !== null && part.txns > WRITERS_MAX ? implies(level, other) : violates(part, level);
     if (!found.some(isShown)) add(committed, decision.txns, level);
@@ -247,7 +248,7 @@ const findContradictions = (
       const rest = restrict(committed, others);
       looked += rest.txns;
       const decision = decide(rest, level, Math.min(stepsMax, MORE_STEPS_MAX));
-      if (decision.is !== "violated") break;
+      if (decision.kind !== "violated") break;
       add(rest, decision.txns, level);
     }
   }
@@ -265,7 +266,7 @@ const MORE_STEPS_MAX = 1e7;
 const describeContradiction = (history: TxnHistory, part: Committed, level: Level): Candidate => {
   // Of several choices of writers, the likeliest is explained.
   const likeliest = { ...part, alternatives: null };
-  const violates = (some: Committed): boolean => decide(some, level, MORE_STEPS_MAX).is === "violated";
+  const violates = (some: Committed): boolean => decide(some, level, MORE_STEPS_MAX).kind === "violated";
   const core =
     part.alternatives === null
       ? part
@@ -286,7 +287,7 @@ const certificateOf = (
 ): Certificate | null => {
   const level = strongest.at(-1);
   const decision = level === undefined ? undefined : decisions.get(level);
-  if (level === undefined || decision?.is !== "holds") return null;
+  if (level === undefined || decision?.kind !== "holds") return null;
   const replayed = decision.replayed === level || replay(decision.chosen ?? committed, level, decision.events);
   if (replayed === false) throw new Error(`the order found for ${level.name} does not explain the history`);
   const transactions = committed.txns;

@@ -36,9 +36,9 @@ export interface KeyTask {
 }
 
 export type HistorySplit =
-  | { readonly is: "tasks"; readonly model: string; readonly tasks: readonly KeyTask[] }
+  | { readonly kind: "tasks"; readonly model: string; readonly tasks: readonly KeyTask[] }
   /** No model fits the history, so the verdict is already known. */
-  | { readonly is: "verdict"; readonly verdict: Verdict<LinearizabilityDetails> };
+  | { readonly kind: "verdict"; readonly verdict: Verdict<LinearizabilityDetails> };
 
 /** Accepts only named models, because a user-defined model is not plain data. */
 export function splitHistory(
@@ -46,8 +46,8 @@ export function splitHistory(
   choice: ModelChoice & { readonly model?: "auto" | ModelName },
 ): HistorySplit {
   const chosen = choose(history, choice);
-  if (chosen.is === "none") {
-    return { is: "verdict", verdict: mergeResults({ model: chosen.name, results: [], problem: chosen.because }) };
+  if (chosen.kind === "none") {
+    return { kind: "verdict", verdict: mergeResults({ model: chosen.name, results: [], problem: chosen.because }) };
   }
   const { model } = chosen;
   // `splitHistory` accepts only named models.
@@ -62,7 +62,7 @@ export function splitHistory(
     key,
     operations: operations.map((operation) => copyOperation(operation)),
   }));
-  return { is: "tasks", model: name, tasks };
+  return { kind: "tasks", model: name, tasks };
 }
 
 export interface KeyOptions {

@@ -37,7 +37,7 @@ export const checkLinearizable = (
 export function checkAllKeys(history: History, options: LinearizableOptions = {}): Found {
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const chosen = choose(history, options);
-  if (chosen.is === "none") return { model: chosen.name, results: [], stepsMax, problem: chosen.because };
+  if (chosen.kind === "none") return { model: chosen.name, results: [], stepsMax, problem: chosen.because };
   const { model } = chosen;
   const checks = createKeyChecks(model, history, options.initial);
   searchInTurn(checks, stepsMax);

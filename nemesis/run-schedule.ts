@@ -95,9 +95,9 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
     }
     const beganMs = after === undefined ? startMs + atMs : time.nowMs();
     const injected = await injector.inject(fault);
-    if (injected.is !== "done") {
-      if (injected.is === "failed") errors.push(`${id} ${f}: ${injected.why}`);
-      return reject(`${injected.is}: ${injected.why}`);
+    if (injected.kind !== "done") {
+      if (injected.kind === "failed") errors.push(`${id} ${f}: ${injected.why}`);
+      return reject(`${injected.kind}: ${injected.why}`);
     }
     emit({ id, f, phase: "begin", value: injected.value });
     await sleepUntil(beganMs + forMs, ended, time);

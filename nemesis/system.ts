@@ -83,13 +83,13 @@ export interface Target {
   /** Wall clock as the node itself reads it, ms since 1970. */
   readClock?(): Promise<number>;
   /** Failures that `setDisk` supports. Default: all. */
-  readonly diskFailures?: readonly DiskFailure["is"][];
+  readonly diskFailures?: readonly DiskFailure["kind"][];
   /** Makes the node's disk misbehave; null ends it. */
   setDisk?(failure: DiskFailure | null): Promise<void>;
   /** Number of disk calls affected so far. */
   diskHits?(): Promise<number>;
   /** Kinds that `damage` supports. Default: all. */
-  readonly damages?: readonly Damage["is"][];
+  readonly damages?: readonly Damage["kind"][];
   /** Damages files of the node. The node must be down. */
   damage?(damage: Damage): Promise<DamageResult>;
   /** Deletes all data of the node, which must be down. Resolves to the number of bytes deleted. */
@@ -224,7 +224,7 @@ export interface FaultEvidence {
 
 export type InjectionResult =
   | {
-      readonly is: "done";
+      readonly kind: "done";
       readonly value: FaultDetails;
       /** Reverts this fault, except for what other active faults still need. Idempotent. */
       readonly undo: () => Promise<void>;
@@ -232,9 +232,9 @@ export type InjectionResult =
       readonly evidence: () => Promise<FaultEvidence>;
     }
   /** A capability, node or leader is missing. Nothing was changed. */
-  | { readonly is: "unsupported"; readonly why: string }
+  | { readonly kind: "unsupported"; readonly why: string }
   /** Injection failed. Changes already made were reverted, or will be by `revertAll`. */
-  | { readonly is: "failed"; readonly why: string };
+  | { readonly kind: "failed"; readonly why: string };
 
 /**
  * A fault of your own. It is drawn like the others, on one node at a time; a schedule names it as `custom NAME n1`. If kvtest is

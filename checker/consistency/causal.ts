@@ -25,14 +25,14 @@ import { createCausalCycleViolation, describeGivenStep, eventReference } from ".
  */
 export const checkCausal = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const { edges, found } = computeCausalOrder(sessions);
-  if (found.is === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
+  if (found.kind === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
   if (sessions.writes * sessions.processes.length > CLOCK_ENTRIES_MAX) return OUT_OF_BUDGET;
   const streams = collectSessionWrites(sessions, "own");
   let bad: RuleFinding = HOLDS;
   const visit = (read: number, past: Clock, pasts: WriteClocks): void => {
     const writer = sessions.writer[read] ?? FROM_INITIAL;
     forEachLastVisible(streams[sessions.key[read]!] ?? [], past, (over) => {
-      if (bad.is === "broken" || over === writer) return;
+      if (bad.kind === "broken" || over === writer) return;
       if (writer === FROM_INITIAL) bad = overwrittenInitial(sessions, read, over);
       else if ((pasts.ofWrite(over)?.[sessions.session[writer]!] ?? 0) > writer) {
         bad = overwritten(sessions, read, { writer, over });
@@ -49,7 +49,7 @@ const CLOCK_ENTRIES_MAX = 1e8;
 /** CCv: CC, and one order of all writes explains every read. */
 export const checkCausalConvergence = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const { edges, found } = computeCausalOrder(sessions);
-  if (found.is === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
+  if (found.kind === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
   const streams = collectSessionWrites(sessions, "own");
   const readsFromAndSessionOrder = edges.from.length;
   let bad: RuleFinding = HOLDS;
@@ -58,13 +58,13 @@ export const checkCausalConvergence = (sessions: Sessions, budget: StepBudget): 
     forEachLastVisible(streams[sessions.key[read]!] ?? [], past, (over) => {
       if (over === writer) return;
       if (writer !== FROM_INITIAL) addEdge(edges, over, writer, read);
-      else if (bad.is === "holds") bad = overwrittenInitial(sessions, read, over);
+      else if (bad.kind === "holds") bad = overwrittenInitial(sessions, read, over);
     });
   };
   if (!visitReads(sessions, found.nodes, { budget, keep: false, visit })) return OUT_OF_BUDGET;
-  if (bad.is !== "holds") return bad;
+  if (bad.kind !== "holds") return bad;
   const arbitration = sortTopologically(sessions.writer.length, edges);
-  if (arbitration.is === "order") return HOLDS;
+  if (arbitration.kind === "order") return HOLDS;
   const steps = listCycleSteps(sessions, edges, arbitration.edges);
   return createCycleViolation(sessions, "conflicting arbitration", steps, (step) => {
     if (step.edge < readsFromAndSessionOrder) return describeGivenStep(sessions, step);

@@ -24,8 +24,8 @@ export const checkConsistency = (
   options: ConsistencyOptions = {},
 ): Verdict<unknown> => {
   const named = parseConsistencyName(model);
-  if (named.is === "problem") throw new TypeError(named.problem);
-  if (named.is === "k-atomic") {
+  if (named.kind === "problem") throw new TypeError(named.problem);
+  if (named.kind === "k-atomic") {
     return { ...checkAtomicity(history, { k: named.k, ...options }), checker: `${named.k}-atomic` };
   }
   return { ...checkModel(history, named.model, options), checker: named.model };

@@ -77,12 +77,12 @@ export const hasNoOrder = (programs: Programs, budget: StepBudget): boolean => {
   if (programs.source.includes(NO_WRITER)) return false;
   if (!programs.source.includes(SEVERAL_WRITERS)) {
     const found = searchOrder(programs, budget);
-    return found.is === "cycle" || found.is === "exhausted";
+    return found.kind === "cycle" || found.kind === "exhausted";
   }
   const forced = new Saturation(programs, budget);
   const found = forced.saturate();
-  if (found.is !== "order") return found.is === "cycle";
-  return tryOrders(programs, forced.edges, budget).is === "none";
+  if (found.kind !== "order") return found.kind === "cycle";
+  return tryOrders(programs, forced.edges, budget).kind === "none";
 };
 
 /**

@@ -29,15 +29,15 @@ export const sortTopologically = (
   count: number,
   { from, to }: EdgeList,
 ):
-  | { readonly is: "order"; readonly nodes: Int32Array }
-  | { readonly is: "cycle"; readonly edges: readonly number[] } => {
+  | { readonly kind: "order"; readonly nodes: Int32Array }
+  | { readonly kind: "cycle"; readonly edges: readonly number[] } => {
   const list = new GraphEdges(from.length);
   for (let edge = 0; edge < from.length; edge++) list.add(from[edge]!, to[edge]!);
   const graph = list.forwards(count);
   const nodes = topological(graph);
-  if (nodes !== null) return { is: "order", nodes };
+  if (nodes !== null) return { kind: "order", nodes };
   const cycle = shortCycle(graph);
-  return { is: "cycle", edges: cycle.map((node, i) => edgeBetween(node, cycle[(i + 1) % cycle.length]!)) };
+  return { kind: "cycle", edges: cycle.map((node, i) => edgeBetween(node, cycle[(i + 1) % cycle.length]!)) };
 
   function edgeBetween(a: number, b: number): number {
     return from.findIndex((each, edge) => each === a && to[edge] === b);

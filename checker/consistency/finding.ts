@@ -6,14 +6,14 @@ import type { EdgeList } from "./cycle.js";
 import type { Sessions } from "./sessions.js";
 
 export type RuleFinding =
-  | { readonly is: "holds" }
-  | { readonly is: "broken"; readonly pattern: string; readonly why: string; readonly ops: readonly Operation[] }
+  | { readonly kind: "holds" }
+  | { readonly kind: "broken"; readonly pattern: string; readonly why: string; readonly ops: readonly Operation[] }
   /** The history does not allow this check. */
-  | { readonly is: "undecidable"; readonly why: string }
-  | { readonly is: "budget" };
+  | { readonly kind: "undecidable"; readonly why: string }
+  | { readonly kind: "budget" };
 
-export const HOLDS: RuleFinding = { is: "holds" };
-export const OUT_OF_BUDGET: RuleFinding = { is: "budget" };
+export const HOLDS: RuleFinding = { kind: "holds" };
+export const OUT_OF_BUDGET: RuleFinding = { kind: "budget" };
 
 /** Counts visits of clock entries instead of time, so the same history gets the same verdict on every machine. */
 export interface StepBudget {
@@ -34,7 +34,7 @@ export const createViolation = (
   nodes: readonly (number | undefined)[],
 ): RuleFinding => {
   const ops = new Set(nodes.map((node) => (node === undefined ? undefined : sessions.op[node])));
-  return { is: "broken", pattern, why, ops: [...ops].filter((op) => op !== undefined) };
+  return { kind: "broken", pattern, why, ops: [...ops].filter((op) => op !== undefined) };
 };
 
 /** One step of a cycle: `from` precedes `to`, implied by the read `by` (-1: by session order). */

@@ -23,10 +23,10 @@ import { countBelow } from "../base/lists.js";
 export const BY_CHOICE = -2;
 
 export type ForcedOrder =
-  | { readonly is: "order" }
+  | { readonly kind: "order" }
   /** `cycle`: edge numbers. */
-  | { readonly is: "cycle"; readonly cycle: readonly number[] }
-  | { readonly is: "budget" };
+  | { readonly kind: "cycle"; readonly cycle: readonly number[] }
+  | { readonly kind: "budget" };
 
 /**
  * Clocks are updated for each new edge, and rebuilt after edges were undone.
@@ -85,13 +85,13 @@ export class Saturation {
 
   /** Computes all constraints initially. This adds many edges, so the clocks are rebuilt in each round. */
   saturate(): ForcedOrder {
-    if (this.#past.length < this.#programs.operations.length * this.#width) return { is: "budget" };
+    if (this.#past.length < this.#programs.operations.length * this.#width) return { kind: "budget" };
     for (;;) {
       const found = this.#rebuildClocks();
-      if (found.is !== "order") return found;
+      if (found.kind !== "order") return found;
       const known = this.edges.from.length;
       this.#isIncremental = false;
-      for (const [node, is] of this.#isReader.entries()) if (is === 1) this.#addImpliedEdges(node);
+      for (const [node, kind] of this.#isReader.entries()) if (kind === 1) this.#addImpliedEdges(node);
       this.#isIncremental = true;
       if (this.edges.from.length === known) return found;
     }
@@ -124,9 +124,9 @@ export class Saturation {
     for (;;) {
       if (this.#circular) {
         const found = sortTopologically(this.#programs.operations.length, this.edges);
-        return found.is === "cycle" ? { is: "cycle", cycle: found.edges } : { is: "budget" };
+        return found.kind === "cycle" ? { kind: "cycle", cycle: found.edges } : { kind: "budget" };
       }
-      if (!spend(this.#budget, grain)) return { is: "budget" };
+      if (!spend(this.#budget, grain)) return { kind: "budget" };
       const past = this.#grownPast.take();
       if (past !== NONE) {
         this.#propagatePast(past);
@@ -138,7 +138,7 @@ export class Saturation {
         continue;
       }
       const read = this.#reads.take();
-      if (read === NONE) return { is: "order" };
+      if (read === NONE) return { kind: "order" };
       this.#addImpliedEdges(read);
     }
   }
@@ -209,9 +209,9 @@ export class Saturation {
     const width = this.#width;
     const count = program.length;
     const found = sortTopologically(count, this.edges);
-    if (found.is === "cycle") return { is: "cycle", cycle: found.edges };
+    if (found.kind === "cycle") return { kind: "cycle", cycle: found.edges };
     for (let edge = this.#linked; edge < this.edges.from.length; edge++) this.#link(edge);
-    if (!spend(this.#budget, (count + this.edges.from.length) * width)) return { is: "budget" };
+    if (!spend(this.#budget, (count + this.edges.from.length) * width)) return { kind: "budget" };
     for (let node = 0; node < count; node++) {
       this.#past.set(start.subarray(0, width), node * width);
       this.#future.set(start.subarray(1, width + 1), node * width);
@@ -221,7 +221,7 @@ export class Saturation {
     for (const node of found.nodes) this.#propagatePast(node);
     for (const node of found.nodes.toReversed()) this.#propagateFuture(node);
     for (const agenda of [this.#grownPast, this.#grownFuture, this.#reads]) agenda.clear();
-    return { is: "order" };
+    return { kind: "order" };
   }
 
   /** Adds the edges that one read implies for the other writes of its key. */

@@ -101,18 +101,18 @@ for (const name of CONSISTENCY_NAMES) {
 
 /** A model, or k-atomicity such as "3-atomic", or what is wrong with the name. */
 export type ParsedConsistency =
-  | { readonly is: "model"; readonly model: ConsistencyName }
-  | { readonly is: "k-atomic"; readonly k: number }
-  | { readonly is: "problem"; readonly problem: string };
+  | { readonly kind: "model"; readonly model: ConsistencyName }
+  | { readonly kind: "k-atomic"; readonly k: number }
+  | { readonly kind: "problem"; readonly problem: string };
 
 export const parseConsistencyName = (name: string): ParsedConsistency => {
   const model = byAlias.get(name.toLowerCase().replaceAll(/[\s_]+/g, "-"));
-  if (model !== undefined) return { is: "model", model };
+  if (model !== undefined) return { kind: "model", model };
   const k = /^([1-9]\d{0,8})-atomic$/i.exec(name)?.[1];
-  if (k !== undefined) return { is: "k-atomic", k: Number(k) };
+  if (k !== undefined) return { kind: "k-atomic", k: Number(k) };
   const known = CONSISTENCY_NAMES.map((one) => [one, ...CONSISTENCY_MODELS[one].aliases].join(" or ")).join(", ");
   return {
-    is: "problem",
+    kind: "problem",
     problem: `unknown consistency model ${JSON.stringify(name)}: expected ${known}, or k-atomic with a number for k`,
   };
 };

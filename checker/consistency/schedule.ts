@@ -19,9 +19,9 @@ export interface OrderChoice {
 }
 
 export type PlacementResult =
-  | { readonly is: "order"; readonly nodes: readonly number[] }
+  | { readonly kind: "order"; readonly nodes: readonly number[] }
   /** No order contains all of the choices. `placed`: number of operations placed. */
-  | { readonly is: "stuck"; readonly choices: readonly OrderChoice[]; readonly placed: number };
+  | { readonly kind: "stuck"; readonly choices: readonly OrderChoice[]; readonly placed: number };
 
 /** Requires that every read identifies its write. */
 export const scheduleOperations = (programs: Programs, edges: EdgeList, anchors: Float64Array): PlacementResult =>
@@ -78,8 +78,8 @@ class Schedule {
         this.#current[register] = write;
       } else this.#blockedWrites[register]?.push(write);
     }
-    if (this.#nodes.length === this.#done.length) return { is: "order", nodes: this.#nodes };
-    return { is: "stuck", choices: this.#findShortestCycle(), placed: this.#nodes.length };
+    if (this.#nodes.length === this.#done.length) return { kind: "order", nodes: this.#nodes };
+    return { kind: "stuck", choices: this.#findShortestCycle(), placed: this.#nodes.length };
   }
 
   /** Whether all reads of the current value are placed, except for `write` itself if it is a cas. */

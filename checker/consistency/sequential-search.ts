@@ -17,13 +17,13 @@ import { type OrderChoice, scheduleOperations } from "./schedule.js";
 
 export type OrderSearchResult =
   /** An order, verified by replaying it. */
-  | { readonly is: "order"; readonly nodes: readonly number[] }
+  | { readonly kind: "order"; readonly nodes: readonly number[] }
   /** The constraints have a cycle without any choice. */
-  | { readonly is: "cycle"; readonly cycle: readonly number[]; readonly edges: EdgeList }
+  | { readonly kind: "cycle"; readonly cycle: readonly number[]; readonly edges: EdgeList }
   /** All cases are impossible. `nodes`: the nodes involved in their cycles. */
-  | { readonly is: "exhausted"; readonly nodes: readonly number[]; readonly cases: number }
+  | { readonly kind: "exhausted"; readonly nodes: readonly number[]; readonly cases: number }
   /** `placed`: the largest number of operations placed by an attempt. */
-  | { readonly is: "budget"; readonly placed: number };
+  | { readonly kind: "budget"; readonly placed: number };
 
 /** The choices of a failed attempt, and how many of them were already reversed. */
 interface Case {
@@ -39,29 +39,29 @@ export const searchOrder = (programs: Programs, budget: StepBudget): OrderSearch
   const anchors = computeAnchors(programs);
   // For a linearizable history the estimated times usually give an order, and no constraints are needed.
   const early = scheduleOperations(programs, edges, anchors);
-  if (early.is === "order" && isValidOrder(programs, early.nodes)) return { is: "order", nodes: early.nodes };
+  if (early.kind === "order" && isValidOrder(programs, early.nodes)) return { kind: "order", nodes: early.nodes };
   const first = forced.saturate();
-  if (first.is === "cycle") return { is: "cycle", cycle: first.cycle, edges };
+  if (first.kind === "cycle") return { kind: "cycle", cycle: first.cycle, edges };
   let placed = 0;
-  if (first.is === "budget") return { is: "budget", placed };
+  if (first.kind === "budget") return { kind: "budget", placed };
   const open: Case[] = [];
   const involved = new Set<number>();
   let cases = 0;
   for (;;) {
-    if (!spend(budget, edges.from.length)) return { is: "budget", placed };
+    if (!spend(budget, edges.from.length)) return { kind: "budget", placed };
     const tried = scheduleOperations(programs, edges, anchors);
-    if (tried.is === "order") {
+    if (tried.kind === "order") {
       // An order that fails the replay would be a bug, so it must not count as an answer.
-      if (isValidOrder(programs, tried.nodes)) return { is: "order", nodes: tried.nodes };
-      return { is: "budget", placed };
+      if (isValidOrder(programs, tried.nodes)) return { kind: "order", nodes: tried.nodes };
+      return { kind: "budget", placed };
     }
     placed = Math.max(placed, tried.placed);
     open.push({ choices: byDistance(tried.choices, anchors), reversed: 0, edges: edges.from.length });
     for (const { first: a, second: b } of tried.choices) involved.add(a).add(b);
     const next = nextCase(forced, open, involved);
-    if (next === "budget") return { is: "budget", placed };
+    if (next === "budget") return { kind: "budget", placed };
     cases++;
-    if (next === "none") return { is: "exhausted", nodes: [...involved], cases };
+    if (next === "none") return { kind: "exhausted", nodes: [...involved], cases };
   }
 };
 
@@ -84,8 +84,8 @@ const nextCase = (forced: Saturation, open: Case[], involved: Set<number>): "cas
     const stand = top.choices.slice(0, top.reversed).map(({ first, second }) => [first, second] as const);
     top.reversed++;
     const found = forced.addChoices([...stand, [turned.second, turned.first]]);
-    if (found.is === "order") return "case";
-    if (found.is === "budget") return "budget";
+    if (found.kind === "order") return "case";
+    if (found.kind === "budget") return "budget";
     for (const edge of found.cycle) {
       involved.add(edges.from[edge]!).add(edges.to[edge]!);
       const by = edges.by[edge] ?? BY_CHOICE;

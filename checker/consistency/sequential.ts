@@ -37,11 +37,11 @@ export const checkSequential = (history: History, options: SequentialOptions = {
   const budget: StepBudget = { steps: 0, stepsMax: options.stepsMax ?? STEPS_MAX };
   const { programs, leftOut } = programsOf(history);
   const found = findVerdict(programs, budget);
-  const isIncomplete = leftOut > 0 && (found.is === "valid" || programs.operations.length === 0);
+  const isIncomplete = leftOut > 0 && (found.kind === "valid" || programs.operations.length === 0);
   const counterexample = [...(found.core ?? [])].sort((a, b) => a.invoked - b.invoked);
   return {
     checker: "sequential",
-    status: isIncomplete ? "unknown" : found.is,
+    status: isIncomplete ? "unknown" : found.kind,
     because: isIncomplete ? describeLeftOut(leftOut) : found.because,
     witness: eventsOf(counterexample),
     details: {
@@ -68,7 +68,7 @@ export const sequentialOrder = (history: History, options: SequentialOptions = {
 };
 
 interface Found {
-  readonly is: "valid" | "invalid" | "unknown";
+  readonly kind: "valid" | "invalid" | "unknown";
   readonly because: string;
   readonly placed: number;
   readonly nodes: readonly number[] | null;
@@ -80,38 +80,38 @@ const findVerdict = (programs: Programs, budget: StepBudget): Found => {
   const { operations, source } = programs;
   const none = { placed: 0, nodes: null };
   const reads = source.reduce((sum, seen) => sum + (seen >= SEVERAL_WRITERS || seen === NO_WRITER ? 1 : 0), 0);
-  if (reads === 0) return { ...none, is: "unknown", because: "No read succeeded, so there is nothing to check." };
+  if (reads === 0) return { ...none, kind: "unknown", because: "No read succeeded, so there is nothing to check." };
   const thinAir = source.findIndex((seen, node) => seen === NO_WRITER && programs.required[node] === 1);
   const phantom = operations[thinAir];
   if (phantom !== undefined) {
     const because = `Client ${phantom.process} read ${formatValue(valueRead(phantom))} (#${phantom.invoked}), which was never written.`;
-    return { ...none, is: "invalid", because, pattern: "thin air", core: [phantom] };
+    return { ...none, kind: "invalid", because, pattern: "thin air", core: [phantom] };
   }
   const decided = source.includes(SEVERAL_WRITERS) ? searchAmbiguous(programs, budget) : searchOrder(programs, budget);
-  if (decided.is === "order") {
+  if (decided.kind === "order") {
     const because = `One order of all ${decided.nodes.length} operations explains every read.`;
-    return { is: "valid", because, placed: decided.nodes.length, nodes: decided.nodes };
+    return { kind: "valid", because, placed: decided.nodes.length, nodes: decided.nodes };
   }
-  if (decided.is === "budget") {
+  if (decided.kind === "budget") {
     const because = `Not decided within the budget of ${budget.stepsMax} steps: the longest order found has ${decided.placed} of ${operations.length} operations.`;
-    return { is: "unknown", because, placed: decided.placed, nodes: null };
+    return { kind: "unknown", because, placed: decided.placed, nodes: null };
   }
-  return { ...none, is: "invalid", ...explainRefutation(programs, decided) };
+  return { ...none, kind: "invalid", ...explainRefutation(programs, decided) };
 };
 
 /** For repeated values: computes the constraints of the unambiguous reads, then searches all orders. */
 const searchAmbiguous = (programs: Programs, budget: StepBudget): OrderSearchResult => {
   const forced = new Saturation(programs, budget);
   const first = forced.saturate();
-  if (first.is === "cycle") return { is: "cycle", cycle: first.cycle, edges: forced.edges };
-  if (first.is === "budget") return { is: "budget", placed: 0 };
+  if (first.kind === "cycle") return { kind: "cycle", cycle: first.cycle, edges: forced.edges };
+  if (first.kind === "budget") return { kind: "budget", placed: 0 };
   const tried = tryOrders(programs, forced.edges, budget);
-  if (tried.is === "none") return { is: "exhausted", nodes: [...programs.operations.keys()], cases: 0 };
-  if (tried.is === "order" && !isValidOrder(programs, tried.nodes)) return { is: "budget", placed: 0 };
+  if (tried.kind === "none") return { kind: "exhausted", nodes: [...programs.operations.keys()], cases: 0 };
+  if (tried.kind === "order" && !isValidOrder(programs, tried.nodes)) return { kind: "budget", placed: 0 };
   return tried;
 };
 
-type Refuted = OrderSearchResult & { readonly is: "cycle" | "exhausted" };
+type Refuted = OrderSearchResult & { readonly kind: "cycle" | "exhausted" };
 
 const explainRefutation = (
   programs: Programs,
@@ -119,7 +119,7 @@ const explainRefutation = (
 ): { readonly because: string; readonly pattern: string; readonly core: readonly Operation[] } => {
   const { operations, initialValues } = programs;
   const nodes =
-    decided.is === "cycle" ? findCycleReasons(programs, decided.edges, decided.cycle) : new Set(decided.nodes);
+    decided.kind === "cycle" ? findCycleReasons(programs, decided.edges, decided.cycle) : new Set(decided.nodes);
   let part = [...nodes].sort((a, b) => a - b).flatMap((node) => operations[node] ?? []);
   // The nodes reported by an exhausted search may not suffice for a proof. Then a small history is used as a whole.
   const isProof = hasNoOrder(buildPrograms(part, initialValues), { steps: 0, stepsMax: CORE_STEPS_MAX });
@@ -129,7 +129,7 @@ const explainRefutation = (
   const budget = { steps: 0, stepsMax: CORE_STEPS_MAX };
   const forced = new Saturation(small, budget);
   const again = small.source.includes(NO_WRITER) ? null : forced.saturate();
-  if (again?.is === "cycle") {
+  if (again?.kind === "cycle") {
     const steps = again.cycle.slice(0, SENTENCES_MAX).map((edge) => describeStep(small, forced, edge));
     if (again.cycle.length > SENTENCES_MAX) steps.push(`and ${again.cycle.length - SENTENCES_MAX} more steps`);
     return { because: `No order: ${steps.join("; ")}.`, pattern: "cycle", core };

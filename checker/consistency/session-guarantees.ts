@@ -111,7 +111,7 @@ const monotonicReadConstraints = (sessions: Sessions): Constraints => {
 /** A read that sees a write must also see the earlier writes of that write's session. */
 export const checkMonotonicWrites = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const alone = checkMonotonicReads(sessions);
-  if (alone.is !== "holds") return undecidable(alone);
+  if (alone.kind !== "holds") return undecidable(alone);
   const { edges } = monotonicReadConstraints(sessions);
   let missed: MissedWrite | null = null;
   const streams = collectSessionWrites(sessions, "own");
@@ -152,9 +152,9 @@ export const checkMonotonicWrites = (sessions: Sessions, budget: StepBudget): Ru
  */
 export const checkWritesFollowReads = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const alone = checkMonotonicReads(sessions);
-  if (alone.is !== "holds") return undecidable(alone);
+  if (alone.kind !== "holds") return undecidable(alone);
   const causal = computeCausalOrder(sessions);
-  if (causal.found.is === "cycle") return createCausalCycleViolation(sessions, causal.edges, causal.found.edges);
+  if (causal.found.kind === "cycle") return createCausalCycleViolation(sessions, causal.edges, causal.found.edges);
   const { edges } = monotonicReadConstraints(sessions);
   let missed: MissedWrite | null = null;
   const streams = collectSessionWrites(sessions, "read");
@@ -186,8 +186,8 @@ export const describeGivenStep = (sessions: Sessions, { from, to, by }: OrderSte
     : `${describeNode(sessions, to)} returned the value of ${eventReference(sessions, from)}`;
 
 const undecidable = (alone: RuleFinding): RuleFinding => ({
-  is: "undecidable",
-  why: `reads are not monotonic${alone.is === "broken" ? ` (${alone.why})` : ""}, so the order in which writes became visible is unknown`,
+  kind: "undecidable",
+  why: `reads are not monotonic${alone.kind === "broken" ? ` (${alone.why})` : ""}, so the order in which writes became visible is unknown`,
 });
 
 const checkConstraints = (sessions: Sessions, pattern: string, { edges, missed, nodes }: Constraints): RuleFinding => {
@@ -197,7 +197,7 @@ const checkConstraints = (sessions: Sessions, pattern: string, { edges, missed, 
     return createViolation(sessions, pattern, why, [write, read]);
   }
   const found = sortTopologically(nodes ?? sessions.writer.length, edges);
-  if (found.is === "order") return HOLDS;
+  if (found.kind === "order") return HOLDS;
   return createCycleViolation(sessions, pattern, listCycleSteps(sessions, edges, found.edges), ({ from, to, by }) =>
     by < 0
       ? `${describeNode(sessions, from)} precedes ${eventReference(sessions, to)} in its session`

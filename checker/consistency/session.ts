@@ -43,7 +43,7 @@ export const checkSession = (
       ? createThinAirViolation(thinAir)
       : CHECKS[guarantee](sessions, budget);
   const base = { checker: guarantee, details: detailsOf(guarantee, sessions, found, budget) };
-  if (found.is === "broken")
+  if (found.kind === "broken")
     return { ...base, status: "invalid", because: describeViolation(found), witness: eventsOf(found.ops) };
   const why = explainUnknown(sessions, found, budget);
   return why === null
@@ -74,8 +74,8 @@ const EXPLAINS_VALUES: ReadonlySet<SessionGuarantee> = new Set<SessionGuarantee>
   "causal-memory",
 ]);
 
-const createThinAirViolation = (read: Operation): RuleFinding & { readonly is: "broken" } => ({
-  is: "broken",
+const createThinAirViolation = (read: Operation): RuleFinding & { readonly kind: "broken" } => ({
+  kind: "broken",
   pattern: "thin air",
   why: `client ${read.process} read ${formatValue(valueRead(read))} (#${read.invoked}), which was never written`,
   ops: [read],
@@ -83,8 +83,8 @@ const createThinAirViolation = (read: Operation): RuleFinding & { readonly is: "
 
 const explainUnknown = (sessions: Sessions, found: RuleFinding, budget: StepBudget): string | null => {
   const { ambiguous, unwritten, reads } = sessions;
-  if (found.is === "undecidable") return `Not decided: ${found.why}.`;
-  if (found.is === "budget") return `Not decided within the budget of ${budget.stepsMax} steps.`;
+  if (found.kind === "undecidable") return `Not decided: ${found.why}.`;
+  if (found.kind === "budget") return `Not decided within the budget of ${budget.stepsMax} steps.`;
   if (ambiguous > 0) {
     return `No violation found, but ${ambiguous} of ${reads + ambiguous + unwritten.length} reads are ambiguous (values must be written once per key).`;
   }
@@ -94,7 +94,7 @@ const explainUnknown = (sessions: Sessions, found: RuleFinding, budget: StepBudg
   return reads === 0 ? "No read succeeded, so there is nothing to check." : null;
 };
 
-const describeViolation = ({ pattern, why }: RuleFinding & { readonly is: "broken" }): string =>
+const describeViolation = ({ pattern, why }: RuleFinding & { readonly kind: "broken" }): string =>
   `Violated (${pattern}): ${why}.`;
 
 const detailsOf = (
@@ -109,7 +109,7 @@ const detailsOf = (
   writes: sessions.writes,
   ambiguous: sessions.ambiguous,
   unwritten: sessions.unwritten.length,
-  pattern: found.is === "broken" ? found.pattern : null,
+  pattern: found.kind === "broken" ? found.pattern : null,
   steps: budget.steps,
   stepsMax: budget.stepsMax,
 });

@@ -122,8 +122,8 @@ export const checkStrongest = (
   const found = strongestConsistency(history, options);
   const claims = claimed.map((name): ModelFinding => {
     const model = parseConsistencyName(name);
-    if (model.is === "problem") throw new TypeError(model.problem);
-    const known = found.models.find((finding) => model.is === "model" && finding.model === model.model);
+    if (model.kind === "problem") throw new TypeError(model.problem);
+    const known = found.models.find((finding) => model.kind === "model" && finding.model === model.model);
     return known ?? { ...checkConsistency(history, name), model: "linearizable", by: null };
   });
   const broken = claims.find(({ status }) => status === "invalid");

@@ -16,10 +16,10 @@ import { spend, type StepBudget } from "./finding.js";
 import { NONE, type Programs } from "./programs.js";
 
 export type TrialResult =
-  | { readonly is: "order"; readonly nodes: readonly number[] }
-  | { readonly is: "none" }
+  | { readonly kind: "order"; readonly nodes: readonly number[] }
+  | { readonly kind: "none" }
   /** `placed`: the largest number of operations placed at one time. */
-  | { readonly is: "budget"; readonly placed: number };
+  | { readonly kind: "budget"; readonly placed: number };
 
 /** Limits on the deviation from real time, as shares of the history, and the share of the budget for each of them. */
 const DEPARTURES = [0, 1 / 256, 1 / 32, 1 / 4];
@@ -36,10 +36,10 @@ export const tryOrders = (programs: Programs, edges: EdgeList, budget: StepBudge
     const part: StepBudget = { steps: budget.steps, stepsMax };
     const tried = new Trial(programs, edges, departure).run(part);
     budget.steps = part.steps;
-    if (tried.is === "order" || (tried.is === "none" && last)) return tried;
-    if (tried.is === "budget") placed = Math.max(placed, tried.placed);
+    if (tried.kind === "order" || (tried.kind === "none" && last)) return tried;
+    if (tried.kind === "budget") placed = Math.max(placed, tried.placed);
   }
-  return { is: "budget", placed };
+  return { kind: "budget", placed };
 };
 
 /** A branching point of the search. */
@@ -102,15 +102,15 @@ class Trial {
       if (forward) {
         this.#takeReads();
         placed = Math.max(placed, this.#nodes.length);
-        if (this.#requiredLeft === 0) return { is: "order", nodes: this.#nodes };
+        if (this.#requiredLeft === 0) return { kind: "order", nodes: this.#nodes };
         // Storing and looking up a state is more expensive than a step of the other checkers.
         if (!spend(budget, 10 * (this.#next.length + this.#held.length)) || this.#remembered > REMEMBERED_MAX) {
-          return { is: "budget", placed };
+          return { kind: "budget", placed };
         }
         forks.push({ placed: this.#nodes.length, writes: this.#isNew() ? this.#candidates() : [], tried: 0 });
       }
       const fork = forks.at(-1);
-      if (fork === undefined) return { is: "none" };
+      if (fork === undefined) return { kind: "none" };
       while (this.#nodes.length > fork.placed) this.#takeBack();
       const write = fork.writes[fork.tried++];
       forward = write !== undefined;

@@ -40,7 +40,7 @@ export const checkPram = (sessions: Sessions, budget: StepBudget): RuleFinding =
 
 export const checkCausalMemory = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const { edges, found } = computeCausalOrder(sessions);
-  if (found.is === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
+  if (found.kind === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
   const width = sessions.processes.length;
   if (sessions.writer.length * width > CLOCK_ENTRIES_MAX) return OUT_OF_BUDGET;
   if (!spend(budget, sessions.writer.length * width)) return OUT_OF_BUDGET;
@@ -102,7 +102,7 @@ export const saturateView = (sessions: Sessions, { viewer, edges, streams, budge
   const clockOf = (node: number): Clock => clocks.subarray(node * width, (node + 1) * width);
   for (;;) {
     const found = sortTopologically(count, edges);
-    if (found.is === "cycle") return circularView(sessions, edges, { viewer, cycle: found.edges });
+    if (found.kind === "cycle") return circularView(sessions, edges, { viewer, cycle: found.edges });
     if (!spend(budget, (count + edges.from.length) * width)) return OUT_OF_BUDGET;
     fillClocks(sessions, edges, found.nodes, clockOf);
     const known = edges.from.length;

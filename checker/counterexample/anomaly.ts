@@ -21,9 +21,9 @@ export const explainAnomaly = (
   const first = edgesBeforeSentence(evidence, type, finding);
   const because = new Sentences(history, writers, cast).of(type, finding);
   const edges =
-    finding.is === "bad-read"
+    finding.kind === "bad-read"
       ? evidence.badRead(finding, because)
-      : finding.is === "lost-update"
+      : finding.kind === "lost-update"
         ? evidence.lostUpdate(finding, finding.txns.slice(0, TXNS_MAX))
         : first;
   const transactions = cast.shown();
@@ -32,17 +32,17 @@ export const explainAnomaly = (
 };
 
 const edgesBeforeSentence = (evidence: AnomalyEdges, type: string, finding: Finding): ExplainedAnomaly["edges"] => {
-  if (finding.is === "internal") return evidence.internal(finding);
-  if (finding.is === "dirty-update") return evidence.dirtyUpdate(finding);
-  if (finding.is === "disagreement") return evidence.disagreement(finding);
-  if (type === "duplicate-elements" && finding.is === "odd-element") return evidence.repeated(finding);
-  return type === "future-read" && finding.is === "odd-element" ? evidence.future(finding) : [];
+  if (finding.kind === "internal") return evidence.internal(finding);
+  if (finding.kind === "dirty-update") return evidence.dirtyUpdate(finding);
+  if (finding.kind === "disagreement") return evidence.disagreement(finding);
+  if (type === "duplicate-elements" && finding.kind === "odd-element") return evidence.repeated(finding);
+  return type === "future-read" && finding.kind === "odd-element" ? evidence.future(finding) : [];
 };
 
 /** Maximum number of transactions in the details; further ones are counted. */
 const TXNS_MAX = 6;
 
-type Case<Is extends Finding["is"]> = Extract<Finding, { readonly is: Is }>;
+type Case<Is extends Finding["kind"]> = Extract<Finding, { readonly kind: Is }>;
 
 class Sentences {
   readonly #history: TxnHistory;
@@ -58,12 +58,12 @@ class Sentences {
   }
 
   of(type: string, finding: Finding): string {
-    if (finding.is === "bad-read") return this.#badRead(type, finding);
-    if (finding.is === "odd-element") return this.#oddElement(type, finding);
-    if (finding.is === "internal") return this.#internal(finding);
-    if (finding.is === "dirty-update") return this.#dirtyUpdate(finding);
-    if (finding.is === "disagreement") return this.#disagreement(finding);
-    if (finding.is === "lost-update") return this.#lostUpdate(finding);
+    if (finding.kind === "bad-read") return this.#badRead(type, finding);
+    if (finding.kind === "odd-element") return this.#oddElement(type, finding);
+    if (finding.kind === "internal") return this.#internal(finding);
+    if (finding.kind === "dirty-update") return this.#dirtyUpdate(finding);
+    if (finding.kind === "disagreement") return this.#disagreement(finding);
+    if (finding.kind === "lost-update") return this.#lostUpdate(finding);
     for (const txn of finding.txns) this.#cast.name(txn);
     return `${finding.size} transactions contain a cycle that ${finding.model} forbids, which is not shown`;
   }

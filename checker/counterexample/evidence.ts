@@ -9,7 +9,7 @@ import { lastRead } from "../isolation/version-lists.js";
 import { type TransactionNames, formatKey, formatElement } from "./transaction-names.js";
 import { isArray } from "../base/json.js";
 
-type Case<Is extends Finding["is"]> = Extract<Finding, { readonly is: Is }>;
+type Case<Is extends Finding["kind"]> = Extract<Finding, { readonly kind: Is }>;
 
 /** The micro-operation that wrote a value; `mop` is -1 if the write is unknown. */
 interface Origin {

@@ -18,7 +18,8 @@ export interface ShrunkHistory {
   readonly withReads: readonly Operation[];
 }
 
-type Piece = { readonly is: "element"; readonly name: string } | { readonly is: "operations"; readonly name: string };
+type Piece =
+  { readonly kind: "element"; readonly name: string } | { readonly kind: "operations"; readonly name: string };
 
 /** Whether an operation can always be removed on its own. */
 export const isRemovable = (model: Model<unknown>, op: Operation): boolean =>
@@ -47,12 +48,12 @@ function shrinkOnce(
   const pieceOf = (op: Operation): string | null => nameOf(model, op);
   const elements = new Set(history.flatMap((op) => model.elements?.(op) ?? []));
   const pieces: Piece[] = [
-    ...[...elements].map((name): Piece => ({ is: "element", name })),
+    ...[...elements].map((name): Piece => ({ kind: "element", name })),
     ...new Set(history.flatMap((op) => pieceOf(op) ?? [])),
-  ].map((piece): Piece => (typeof piece === "string" ? { is: "operations", name: piece } : piece));
+  ].map((piece): Piece => (typeof piece === "string" ? { kind: "operations", name: piece } : piece));
   const partOf = (kept: readonly Piece[]): readonly Operation[] => {
-    const names = new Set(kept.flatMap((piece) => (piece.is === "operations" ? [piece.name] : [])));
-    const left = new Set(kept.flatMap((piece) => (piece.is === "element" ? [piece.name] : [])));
+    const names = new Set(kept.flatMap((piece) => (piece.kind === "operations" ? [piece.name] : [])));
+    const left = new Set(kept.flatMap((piece) => (piece.kind === "element" ? [piece.name] : [])));
     return history.flatMap((op) => {
       const piece = pieceOf(op);
       if (piece !== null && !names.has(piece)) return [];
@@ -63,12 +64,12 @@ function shrinkOnce(
   const kept =
     pieces.length > 0 && isProof(pieces) ? minimize(pieces, (rest) => (isProof(rest) ? rest : null)) : pieces;
   const allReads = [
-    ...kept.filter(({ is }) => is === "element"),
+    ...kept.filter(({ kind }) => kind === "element"),
     ...pieces.filter(
-      ({ is, name }) => is === "operations" && (name.startsWith("read ") || kept.some((one) => one.name === name)),
+      ({ kind, name }) => kind === "operations" && (name.startsWith("read ") || kept.some((one) => one.name === name)),
     ),
   ];
-  const left = kept.flatMap((piece) => (piece.is === "element" ? [piece.name] : []));
+  const left = kept.flatMap((piece) => (piece.kind === "element" ? [piece.name] : []));
   const [operations, original] = [partOf(kept), new Set(history)];
   return {
     operations,

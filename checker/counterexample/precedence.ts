@@ -23,16 +23,16 @@ export interface Precedence {
   readonly before: number;
   readonly after: number;
   readonly why:
-    | { readonly is: "time" }
+    | { readonly kind: "time" }
     /** `after` read the value that `before` wrote. */
-    | { readonly is: "saw" }
+    | { readonly kind: "saw" }
     /** `read` got its value from `after`, and `before` precedes `read`. */
-    | { readonly is: "not over it"; readonly read: number }
+    | { readonly kind: "not over it"; readonly read: number }
     /** `before` got its value from `source`, and `after` follows `source`. */
-    | { readonly is: "gone by then"; readonly source: number }
+    | { readonly kind: "gone by then"; readonly source: number }
     /** `before` read the value that the register held at the start. */
-    | { readonly is: "first" }
-    | { readonly is: "between"; readonly via: number };
+    | { readonly kind: "first" }
+    | { readonly kind: "between"; readonly via: number };
 }
 
 const ROUNDS_MAX = 24;
@@ -52,8 +52,8 @@ export function findContradiction(events: readonly PartEvent[]): readonly Preced
     const fact = { before, after, why };
     if (!fresh.some((one) => one.before === before && one.after === after)) fresh.push(fact);
   };
-  for (const a of events) for (const b of events) if (a.end < b.start) learn(a.position, b.position, { is: "time" });
-  for (const { read, source } of seen) if (source !== NONE) learn(source, read, { is: "saw" });
+  for (const a of events) for (const b of events) if (a.end < b.start) learn(a.position, b.position, { kind: "time" });
+  for (const { read, source } of seen) if (source !== NONE) learn(source, read, { kind: "saw" });
   for (let round = 0; round < ROUNDS_MAX && fresh.length > 0; round++) {
     for (const fact of fresh) known.set(`${fact.before} ${fact.after}`, fact);
     fresh = [];
@@ -62,15 +62,15 @@ export function findContradiction(events: readonly PartEvent[]): readonly Preced
     for (const { read, source } of seen) {
       for (const { position: other } of certain) {
         if (other === source || other === read) continue;
-        if (source === NONE) learn(read, other, { is: "first" });
-        else if (has(other, read)) learn(other, source, { is: "not over it", read });
-        else if (has(source, other)) learn(read, other, { is: "gone by then", source });
+        if (source === NONE) learn(read, other, { kind: "first" });
+        else if (has(other, read)) learn(other, source, { kind: "not over it", read });
+        else if (has(source, other)) learn(read, other, { kind: "gone by then", source });
       }
     }
     // Transitive precedences come last, because they explain the least.
     if (fresh.length > 0) continue;
     for (const { before, after: via } of known.values()) {
-      for (const { position: after } of events) if (has(via, after)) learn(before, after, { is: "between", via });
+      for (const { position: after } of events) if (has(via, after)) learn(before, after, { kind: "between", via });
     }
   }
   return null;
@@ -96,9 +96,9 @@ function chainOf(known: ReadonlyMap<string, Precedence>, clash: Precedence): rea
     if (fact === undefined || chain.includes(fact)) return;
     const { why } = fact;
     // Terminates because premises were found in earlier rounds.
-    if (why.is === "not over it") add(before, why.read);
-    if (why.is === "gone by then") add(why.source, after);
-    if (why.is === "between") {
+    if (why.kind === "not over it") add(before, why.read);
+    if (why.kind === "gone by then") add(why.source, after);
+    if (why.kind === "between") {
       add(before, why.via);
       add(why.via, after);
     }

@@ -104,21 +104,21 @@ function describeChain(
 ): readonly DescribedPrecedence[] {
   const { phraseOf } = names;
   const isTime = (before: number, after: number): boolean =>
-    chain.some((one) => one.before === before && one.after === after && one.why.is === "time");
+    chain.some((one) => one.before === before && one.after === after && one.why.kind === "time");
   const describe = ({ before, after, why }: Precedence): string => {
     const [a, b] = [phraseOf(before), phraseOf(after)];
-    if (why.is === "time") return `${a} completed before ${b} began`;
-    if (why.is === "saw") return `${b} got its value from ${a}`;
+    if (why.kind === "time") return `${a} completed before ${b} began`;
+    if (why.kind === "saw") return `${b} got its value from ${a}`;
     const precedes = `${a} must precede ${b}`;
-    if (why.is === "not over it") {
+    if (why.kind === "not over it") {
       const read = phraseOf(why.read);
       return `${precedes}, because it ${isTime(before, why.read) ? `completed before ${read} began` : `precedes ${read}`}`;
     }
-    if (why.is === "gone by then") {
+    if (why.kind === "gone by then") {
       const follows = isTime(why.source, after) ? "began after that had completed" : "follows that";
       return `${precedes}, because it got its value from ${phraseOf(why.source)}, and ${b} ${follows}`;
     }
-    if (why.is === "first") {
+    if (why.kind === "first") {
       return `${precedes}, because it found ${names.valueOf(from[before]!)}, which the register held at the start`;
     }
     return `${precedes}, because ${phraseOf(why.via)} comes between them`;
@@ -132,7 +132,7 @@ function joinSteps(chain: readonly DescribedPrecedence[]): string {
   const against = chain.find(
     ({ fact }) => fact.before === last?.fact.after && fact.after === last.fact.before && last !== undefined,
   );
-  const isPlain = ({ fact }: DescribedPrecedence): boolean => fact.why.is === "time" || fact.why.is === "saw";
+  const isPlain = ({ fact }: DescribedPrecedence): boolean => fact.why.kind === "time" || fact.why.kind === "saw";
   const steps = chain.filter((one) => !isPlain(one) && one !== last && one !== against);
   const ends = [against, last].flatMap((one) => one ?? []).sort((a, b) => Number(isPlain(a)) - Number(isPlain(b)));
   const [first, second] = ends.map(({ because }) => because);

@@ -120,8 +120,8 @@ export class Shrinker {
   /** Without reads whose writes are gone. Removing the write of a cas removes the whole cas. */
   #partOf(halves: readonly Half[], origins: Origins): Part {
     const { to } = this.#history;
-    const positions = (half: Half["is"]): number[] =>
-      halves.flatMap(({ position, is }) => (is === half ? position : []));
+    const positions = (half: Half["kind"]): number[] =>
+      halves.flatMap(({ position, kind }) => (kind === half ? position : []));
     const writes = new Set(positions("writes"));
     const isKept = (i: number): boolean =>
       (to[i] === NONE || writes.has(i)) && origins.required(i).every((source) => writes.has(source));
@@ -132,13 +132,13 @@ export class Shrinker {
 /** A removable half of an operation: its read or its write. */
 interface Half {
   readonly position: number;
-  readonly is: keyof Part;
+  readonly kind: keyof Part;
 }
 
 const halvesOf = ({ writes, reads }: Part, order: "oldest first" | "newest first"): readonly Half[] => {
   const direction = order === "oldest first" ? 1 : -1;
   return [
-    ...Array.from(reads, (position): Half => ({ position, is: "reads" })),
-    ...Array.from(writes, (position): Half => ({ position, is: "writes" })),
+    ...Array.from(reads, (position): Half => ({ position, kind: "reads" })),
+    ...Array.from(writes, (position): Half => ({ position, kind: "writes" })),
   ].sort((a, b) => direction * (a.position - b.position));
 };

@@ -21,7 +21,7 @@ export const classify = (steps: readonly Step[]): string | null => {
   const anti = steps.map((step) => step.kind === RW);
   const has = (kind: number): boolean => steps.some((step) => step.kind === kind);
   const count = anti.filter(Boolean).length;
-  const adjacent = anti.some((is, i) => is && anti[(i + 1) % anti.length] === true);
+  const adjacent = anti.some((isAnti, i) => isAnti && anti[(i + 1) % anti.length] === true);
   let base: string;
   if (count === 1) base = "G-single-item";
   else if (count > 1) base = adjacent ? "G2-item" : "G-nonadjacent-item";

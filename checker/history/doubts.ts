@@ -62,7 +62,7 @@ export function doubtUnusedFields(mapper: Mapper, history: History, unused: Int3
 /** `rows`: operations with an error or a status that may stand for a failure, an unknown outcome or a negative answer. */
 export function doubtOutcomes({ guesses }: Mapper, rows: readonly number[]): readonly Doubt[] {
   if (rows.length === 0) return [];
-  const rules = (is: string): string => `--map '${[...guesses].map((guess) => `${guess}=${is}`).join(",")}'`;
+  const rules = (outcome: string): string => `--map '${[...guesses].map((guess) => `${guess}=${outcome}`).join(",")}'`;
   const because = `the verdict depends on what a failure means: add ${rules("info")} if the operation may have happened, =fail if it did not, or =no if the key was missing or the condition was false`;
   const guessed = new Set(rows);
   const answer = ({ f }: Operation, row: number): Partial<Operation> => {

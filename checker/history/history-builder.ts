@@ -361,11 +361,11 @@ export class HistoryBuilder {
   #otherIndex(record: HistoryRecord): void {
     const { index } = record;
     if (index < 0) {
-      const is =
+      const kind =
         index === ABSENT
           ? "missing, although the lines before have one"
           : `${this.#shown(index)} (expected ${this.#nextIndex})`;
-      this.#wrong(record, `"index" is ${is}`);
+      this.#wrong(record, `"index" is ${kind}`);
       this.#nextIndex++;
       return;
     }
@@ -595,9 +595,12 @@ export class HistoryBuilder {
     const value = code === ABSENT ? null : this.#values.value(code);
     const name = typeof value === "string" ? operationNamed(value) : value;
     if (typeof name !== "string" || name === "" || this.table.names.names.length === 255) {
-      const is = name === null ? "missing" : this.#shown(code);
-      const rule = name === null ? "f=NAME" : `f:${is}=read`;
-      this.#wrong(record, `"f" is ${is} (expected the name of an operation, such as read or write; see --map ${rule})`);
+      const kind = name === null ? "missing" : this.#shown(code);
+      const rule = name === null ? "f=NAME" : `f:${kind}=read`;
+      this.#wrong(
+        record,
+        `"f" is ${kind} (expected the name of an operation, such as read or write; see --map ${rule})`,
+      );
       return -1;
     }
     const number = this.table.names.number(name);

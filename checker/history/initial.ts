@@ -14,18 +14,18 @@ import { NOTHING, READ, type TxnHistory, WRITE } from "./transaction-columns.js"
  * One value for all keys, values by key, or "observed": for each key, the value that its first reads returned.
  */
 export type Initial =
-  | { readonly is: "value"; readonly value: Json }
-  | { readonly is: "by key"; readonly values: { readonly [key: string]: Json } }
-  | { readonly is: "observed" };
+  | { readonly kind: "value"; readonly value: Json }
+  | { readonly kind: "by key"; readonly values: { readonly [key: string]: Json } }
+  | { readonly kind: "observed" };
 
 /** "observed", or a value as JSON. Anything else is a string. */
 export function parseInitial(text: string): Initial {
-  if (text === "observed") return { is: "observed" };
+  if (text === "observed") return { kind: "observed" };
   try {
     // JSON.parse returns nothing else.
-    return { is: "value", value: JSON.parse(text) as Json };
+    return { kind: "value", value: JSON.parse(text) as Json };
   } catch {
-    return { is: "value", value: text };
+    return { kind: "value", value: text };
   }
 }
 
@@ -46,8 +46,8 @@ function initialValues(
   keys: readonly string[],
   observe: () => ReadonlyMap<string | null, Json>,
 ): ReadonlyMap<string | null, Json> {
-  if (initial.is === "observed") return observe();
-  if (initial.is === "value") return new Map([null, ...keys].map((key) => [key, initial.value]));
+  if (initial.kind === "observed") return observe();
+  if (initial.kind === "value") return new Map([null, ...keys].map((key) => [key, initial.value]));
   return new Map(keys.filter((key) => Object.hasOwn(initial.values, key)).map((key) => [key, initial.values[key]!]));
 }
 
@@ -178,7 +178,7 @@ export const doubtInitial = (proof: readonly number[]): Doubt => ({
     const isOfOtherKey = writers.length > 0 && writers.every((writer) => writer.key !== first.key);
     const wasEarly = shown.some(({ value, isEarly }) => isEarly && canonical(value) === text);
     return {
-      history: withInitial(history, { is: "observed" }),
+      history: withInitial(history, { kind: "observed" }),
       because: `${what} may have held ${text} before the history began: add --initial ${option} if so, or --initial null if not`,
       isRemote: !ZEROS.has(text) && (!wasEarly || (isOfOtherKey && !(isCommon && shown.length > 1))),
     };

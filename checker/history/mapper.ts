@@ -32,9 +32,9 @@ export interface Column {
   readonly members: Map<number, Column>;
 }
 
-/** What a value says, and the rule that says so. `is` null: no rule does. */
+/** What a value says, and the rule that says so. `outcome` null: no rule does. */
 interface Meaning {
-  readonly is: Outcome | null;
+  readonly outcome: Outcome | null;
   readonly selector: string;
   readonly isGiven: boolean;
 }
@@ -115,7 +115,8 @@ export class Mapper {
       [...first.keys()].find((name) => !fields.has(name) && proposeField(name, "top")?.field === field);
     const names = [...first.keys()].map((name) => ({ name, parent: null as Column | null }));
     const [input, output, type] = [named("value"), named("result"), first.get("type")];
-    const hasNoName = named("f") === undefined && [...fields].every(([path, is]) => is !== "f" || path.includes("."));
+    const hasNoName =
+      named("f") === undefined && [...fields].every(([path, outcome]) => outcome !== "f" || path.includes("."));
     if (hasNoName && input !== undefined && values.entriesOf(first.get(input)!) !== null) {
       for (const [path, place] of [
         [input, "input"],
@@ -240,44 +241,45 @@ export class Mapper {
     const byType = type === ABSENT ? null : this.#meaning("type", type);
     const byError = error === ABSENT || error === NULL ? null : this.#meaning("error", error);
     const isAnswered = kind === "read" || kind === "take" || kind === "condition" || kind === "test";
-    let is = byType === null ? "ok" : byType.is;
+    let outcome = byType === null ? "ok" : byType.outcome;
     let guess: Meaning | null = null;
-    if (is === "invoke") record.type = INVOKE;
-    if (is === "invoke") return;
-    if (isPending || (unknown !== ABSENT && unknown !== NULL && unknown !== FALSE && unknown !== 0)) is = "info";
-    else if (byError !== null && byError.is !== "ok" && (byError.isGiven || !this.#hasOwnNames || !isType(type))) {
-      if (byError.is !== null) is = byError.is;
-      else if (is === "ok" && byType !== null) return this.#refuse(record, byError);
+    if (outcome === "invoke") record.type = INVOKE;
+    if (outcome === "invoke") return;
+    if (isPending || (unknown !== ABSENT && unknown !== NULL && unknown !== FALSE && unknown !== 0)) outcome = "info";
+    else if (byError !== null && byError.outcome !== "ok" && (byError.isGiven || !this.#hasOwnNames || !isType(type))) {
+      if (byError.outcome !== null) outcome = byError.outcome;
+      else if (outcome === "ok" && byType !== null) return this.#refuse(record, byError);
       // An error does not say that nothing happened.
-      else if (is !== "fail") [is, guess] = ["info", isAnswered ? byError : null];
+      else if (outcome !== "fail") [outcome, guess] = ["info", isAnswered ? byError : null];
     } else if ((this.#hasType ??= this.#taken.has(TYPE!)) !== (byType !== null)) {
       return this.#problems.add(record.line, `"${this.#taken.get(TYPE!)}" is in some lines and missing in others`);
-    } else if (byType?.is === null) {
+    } else if (byType?.outcome === null) {
       const isError = /error/i.test(byType.selector);
       if (type !== FALSE && !isError) return this.#refuse(record, byType);
       // In the output of a cas, false is the answer. Elsewhere it may stand for any failure.
-      if (!isError && kind === "condition" && this.#taken.get(TYPE!)!.includes(".")) is = "no";
-      else [is, guess] = [isError ? "info" : "fail", isError && !isAnswered ? null : byType];
+      if (!isError && kind === "condition" && this.#taken.get(TYPE!)!.includes(".")) outcome = "no";
+      else [outcome, guess] = [isError ? "info" : "fail", isError && !isAnswered ? null : byType];
     }
-    if (is === "ok" && result !== ABSENT && result !== NULL) {
+    if (outcome === "ok" && result !== ABSENT && result !== NULL) {
       const isData = this.keepResults || (name === "cas" && this.mapping.returns === "state");
       if (name === "cas" && !isData && this.#mayBeFound(record)) return this.#refuseCas(record);
       const isOutcome = (kind === "write" || kind === "condition") && !isData && result !== record.value;
       const byResult = isOutcome || this.#hasRules(name) ? this.#meaning(name, result, isOutcome) : null;
-      if (isOutcome && byResult!.is === null) return this.#refuse(record, byResult!);
-      is = byResult?.is ?? is;
-      if (is === "no" && kind === "write" && !byResult!.isGiven) guess = byResult;
-      if (is === "ok" && isOutcome) record.result = ABSENT;
+      if (isOutcome && byResult!.outcome === null) return this.#refuse(record, byResult!);
+      outcome = byResult?.outcome ?? outcome;
+      if (outcome === "no" && kind === "write" && !byResult!.isGiven) guess = byResult;
+      if (outcome === "ok" && isOutcome) record.result = ABSENT;
     }
-    if (is === "no" && isAnswered)
+    if (outcome === "no" && isAnswered)
       [record.result, record.error] = [kind === "read" || kind === "take" ? NULL : FALSE, ABSENT];
     // Otherwise false would count as a refusal.
-    else if (is !== "ok" && record.result === FALSE && !(this.#hasOwnNames && isType(type))) record.result = ABSENT;
-    record.type = is === "no" ? (isAnswered ? OK_WORD : FAIL_WORD) : TYPES[is ?? "info"];
+    else if (outcome !== "ok" && record.result === FALSE && !(this.#hasOwnNames && isType(type)))
+      record.result = ABSENT;
+    record.type = outcome === "no" ? (isAnswered ? OK_WORD : FAIL_WORD) : TYPES[outcome ?? "info"];
     if (guess === null) return;
     record.isGuess = true;
     if (this.guesses.size < RULES_SHOWN) this.guesses.add(guess.selector);
-    if (guess.is === null && this.#rules.size < RULES_SHOWN) this.#rules.add(`${guess.selector}=${is}`);
+    if (guess.outcome === null && this.#rules.size < RULES_SHOWN) this.#rules.add(`${guess.selector}=${outcome}`);
   }
 
   /** Whether a cas would have the opposite outcome if its result were the value that it found, and no rule says. */
@@ -326,10 +328,11 @@ export class Mapper {
     if (known !== undefined) return known;
     const text = this.#values.text(code);
     const rule = this.mapping.outcomes.find((each) => each.of === of && selects(each.text, text));
-    const is = rule?.is ?? (mayPropose ? propose(of, code, text) : null);
-    const meaning = { is, selector: `${of}:${rule?.text ?? patternOf(text)}`, isGiven: rule !== undefined };
-    const isObvious = rule === undefined && (text === is || text === "");
-    if (is !== null && !isObvious && this.#rules.size < RULES_SHOWN) this.#rules.add(`${meaning.selector}=${is}`);
+    const outcome = rule?.kind ?? (mayPropose ? propose(of, code, text) : null);
+    const meaning = { outcome, selector: `${of}:${rule?.text ?? patternOf(text)}`, isGiven: rule !== undefined };
+    const isObvious = rule === undefined && (text === outcome || text === "");
+    if (outcome !== null && !isObvious && this.#rules.size < RULES_SHOWN)
+      this.#rules.add(`${meaning.selector}=${outcome}`);
     this.#meanings.set(of, meanings.set(code, meaning));
     return meaning;
   }

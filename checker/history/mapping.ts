@@ -23,7 +23,7 @@ export interface Mapping {
   /** Names of operations, by their names in the log. */
   readonly operations: ReadonlyMap<string, string>;
   /** `of`: type, error, or the operation whose results are meant. The first rule that matches counts. */
-  readonly outcomes: readonly { readonly of: string; readonly text: string; readonly is: Outcome }[];
+  readonly outcomes: readonly { readonly of: string; readonly text: string; readonly kind: Outcome }[];
   /** Whether "1" equals 1. */
   readonly values?: "numbers" | "exact";
   /** Calls of one client with equal times may have happened in any order. */
@@ -42,26 +42,26 @@ export function parseMapping(text: string, problems: string[]): Mapping {
   const outcomes: Mapping["outcomes"][number][] = [];
   let settings: Pick<Mapping, "values" | "ties" | "returns"> = {};
   for (const rule of text === "" ? [] : text.split(",")) {
-    const [, name = "", selected, is = ""] = /^\s*([^:=]+?)\s*(?::(.*))?=\s*([^=]+?)\s*$/.exec(rule) ?? [];
+    const [, name = "", selected, kind = ""] = /^\s*([^:=]+?)\s*(?::(.*))?=\s*([^=]+?)\s*$/.exec(rule) ?? [];
     const expect = (what: string): void => void problems.push(`--map ${JSON.stringify(rule)}: expected ${what}`);
     const field = name === "client" ? "process" : [...FIELDS, "ignore" as const].find((one) => one === name);
-    const outcome = OUTCOMES.find((one) => one === is);
+    const outcome = OUTCOMES.find((one) => one === kind);
     if (name === "") expect(FORMS);
     else if (selected !== undefined) {
-      if (name === "f") operations.set(selected, is);
+      if (name === "f") operations.set(selected, kind);
       else if (outcome === undefined) expect(`one of the outcomes ${OUTCOMES.join(", ")}`);
-      else outcomes.push({ of: name, text: selected, is: outcome });
+      else outcomes.push({ of: name, text: selected, kind: outcome });
     } else if (name === "values") {
-      if (is === "numbers" || is === "exact") settings = { ...settings, values: is };
+      if (kind === "numbers" || kind === "exact") settings = { ...settings, values: kind };
       else expect("values=numbers or values=exact");
     } else if (name === "ties") {
-      if (is === "concurrent") settings = { ...settings, ties: is };
+      if (kind === "concurrent") settings = { ...settings, ties: kind };
       else expect("ties=concurrent");
     } else if (name === "returns") {
-      if (is === "argument" || is === "state") settings = { ...settings, returns: is };
+      if (kind === "argument" || kind === "state") settings = { ...settings, returns: kind };
       else expect("returns=argument or returns=state");
     } else if (field === undefined) expect(`one of the fields client, ${FIELDS.join(", ")}`);
-    else fields.set(is, field);
+    else fields.set(kind, field);
   }
   return { fields, operations, outcomes, ...settings };
 }

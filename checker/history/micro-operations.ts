@@ -165,9 +165,9 @@ export class MicroOperations {
     const builder = this.#builder;
     builder.workload ??= workload;
     if (builder.workload === workload) return;
-    const is =
+    const kind =
       workload === "list-append" ? "an append, or a read of a list," : "a write w, or a read of a single value,";
-    this.problem ??= `${is} in a history of ${builder.workload}: one history cannot have both`;
+    this.problem ??= `${kind} in a history of ${builder.workload}: one history cannot have both`;
   }
 
   /** The hottest loop of the reader: long lists of small integers. */

@@ -454,7 +454,7 @@ export class Scanner {
       if (this.at < this.end) this.at -= token.length;
       return this.fail(value);
     }
-    return this.values.code(value.is);
+    return this.values.code(value.kind);
   }
 
   #token(): string {
@@ -510,18 +510,18 @@ const RATIO = /^[+-]?\d+\/\d+$/;
 /**
  * The value of a numeric token, as a string if a JavaScript number would change it. Returns a problem if it is invalid.
  */
-function parseNumber(token: string, isEdn: boolean): { readonly is: number | string } | string {
+function parseNumber(token: string, isEdn: boolean): { readonly kind: number | string } | string {
   if (isEdn && HEXADECIMAL.test(token)) {
     const digits = BigInt(token.replace(/^[+-]/, "").replace(/N$/, ""));
-    return { is: ofInteger(token.startsWith("-") ? -digits : digits) };
+    return { kind: ofInteger(token.startsWith("-") ? -digits : digits) };
   }
-  if (isEdn && RATIO.test(token)) return { is: token };
+  if (isEdn && RATIO.test(token)) return { kind: token };
   if (!(isEdn ? EDN_NUMBER : JSON_NUMBER).test(token)) return `${cut(token)} is not a number`;
   const text = token.replace(/[NM]$/, "").replace(/^\+/, "");
-  if (/^-?\d+$/.test(text)) return { is: ofInteger(BigInt(text)) };
+  if (/^-?\d+$/.test(text)) return { kind: ofInteger(BigInt(text)) };
   const value = Number(text);
   if (!Number.isFinite(value)) return `${cut(token)} is beyond what a 64-bit floating-point number can hold`;
-  return { is: isExact(text, value) ? value : text };
+  return { kind: isExact(text, value) ? value : text };
 }
 
 const ofInteger = (value: bigint): number | string =>

@@ -64,8 +64,8 @@ const isNumber = ({ values }: OperationColumns, code: number): boolean => typeof
 function someAnswer(
   { names, f, type, result }: OperationColumns,
   name: string,
-  is: (code: number) => boolean,
+  kind: (code: number) => boolean,
 ): boolean {
   const number = names.indexOf(name);
-  return result.some((code, row) => f[row] === number && type[row] === OK && is(code));
+  return result.some((code, row) => f[row] === number && type[row] === OK && kind(code));
 }

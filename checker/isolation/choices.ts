@@ -36,23 +36,23 @@ export function searchChoices(
   let left = stepsMax;
   const decidePart = (part: Committed): Decision => {
     left -= CALL_STEPS + ITEM_STEPS * (part.txns + part.readKey.length);
-    return left < 0 ? { is: "unknown" } : decideChosen(part, left);
+    return left < 0 ? { kind: "unknown" } : decideChosen(part, left);
   };
   /** Changes choices until the transactions, and those drawn in by the changes, have the level. null if they then do. */
   const repair = (txns: readonly number[]): Decision | null => {
     const all = new Set(txns);
     for (let members = txns; ; ) {
       const decision = decidePart(restrict(chosen, members));
-      if (decision.is === "unknown") return decision;
-      if (decision.is === "holds") {
+      if (decision.kind === "unknown") return decision;
+      if (decision.kind === "holds") {
         if (members.length >= all.size) return null;
         members = ascending(all);
         continue;
       }
       const suspects = decision.txns.map((txn) => members[txn]!);
-      const core = minimalTransactions(chosen, suspects, (part) => decidePart(part).is === "violated");
+      const core = minimalTransactions(chosen, suspects, (part) => decidePart(part).kind === "violated");
       const changed = choices.avoid(core);
-      if ("txns" in changed) return { is: "violated", txns: ascending(changed.txns) };
+      if ("txns" in changed) return { kind: "violated", txns: ascending(changed.txns) };
       members = ascending(new Set([...core, ...changed]));
       if (all.size < 4 * WINDOW) for (const txn of members) all.add(txn);
       else return null;
@@ -68,8 +68,8 @@ export function searchChoices(
   }
   for (;;) {
     const decision = decidePart(chosen);
-    if (decision.is !== "violated")
-      return decision.is === "holds" ? { ...decision, chosen: copyChoices(chosen) } : decision;
+    if (decision.kind !== "violated")
+      return decision.kind === "holds" ? { ...decision, chosen: copyChoices(chosen) } : decision;
     const failure = repair(decision.txns);
     if (failure !== null) return failure;
   }

@@ -34,16 +34,16 @@ export type CommitRule = "serializable" | "snapshot" | "prefix" | "parallel-snap
 
 export type CommitOrder =
   /** `events`: 2t for the begin of transaction t and 2t + 1 for its commit, in an order that explains the history. */
-  | { readonly is: "order"; readonly events: Int32Array }
+  | { readonly kind: "order"; readonly events: Int32Array }
   /** No order explains these transactions, whatever else the history contains. Not minimal. */
-  | { readonly is: "contradiction"; readonly txns: readonly number[] }
-  | { readonly is: "out of budget" };
+  | { readonly kind: "contradiction"; readonly txns: readonly number[] }
+  | { readonly kind: "out of budget" };
 
 /** `workMax`: maximum number of edges to visit. */
 export const findCommitOrder = (committed: Committed, rule: CommitRule, order: Order, workMax: number): CommitOrder => {
   const events = new Events(committed, rule, order);
   const position = firstOrder(events);
-  if (position === null) return { is: "contradiction", txns: events.txnsOf(shortCycle(events.forwards)) };
+  if (position === null) return { kind: "contradiction", txns: events.txnsOf(shortCycle(events.forwards)) };
   return new Search(events, position, workMax).run();
 };
 
@@ -407,8 +407,8 @@ class Search {
       this.#explained = true;
       this.#required = [];
       this.#checkReads();
-      if (this.#explained) return { is: "order", events: this.#eventsIn(inverse(this.#position)) };
-      if (this.#isOutOfBudget) return { is: "out of budget" };
+      if (this.#explained) return { kind: "order", events: this.#eventsIn(inverse(this.#position)) };
+      if (this.#isOutOfBudget) return { kind: "out of budget" };
       if (isLocal && this.#repair?.solver.extend() === true) continue;
       const more = this.#pairLow.length - asked;
       // No further measures are needed as long as each repair leaves fewer conflicts than the previous one.
@@ -423,13 +423,13 @@ class Search {
       for (const require of this.#required) require();
       const conflictsMax = isLocal ? CONFLICTS + asked : CONFLICTS;
       let solved = this.#solver.solve(workMax, conflictsMax);
-      while (solved.is === "undecided" && this.#lookAhead()) solved = this.#solver.solve(workMax, conflictsMax);
-      if (solved.is === "undecided") solved = this.#solver.solve(workMax, Number.POSITIVE_INFINITY);
-      if (solved.is === "undecided") return { is: "out of budget" };
-      if (solved.is === "contradiction") {
+      while (solved.kind === "undecided" && this.#lookAhead()) solved = this.#solver.solve(workMax, conflictsMax);
+      if (solved.kind === "undecided") solved = this.#solver.solve(workMax, Number.POSITIVE_INFINITY);
+      if (solved.kind === "undecided") return { kind: "out of budget" };
+      if (solved.kind === "contradiction") {
         const asked = [...solved.pairs].flatMap((pair) => [this.#pairLow[pair]!, this.#pairHigh[pair]!]);
         const writers = asked.map((version) => this.#events.begin(this.#events.committed.versionWriter[version]!));
-        return { is: "contradiction", txns: this.#events.txnsOf([...solved.nodes, ...writers]) };
+        return { kind: "contradiction", txns: this.#events.txnsOf([...solved.nodes, ...writers]) };
       }
     }
   }

@@ -16,10 +16,10 @@ export type Decision =
    * `replayed`: the level for which `replay` has already confirmed it. `chosen`: the history with the writers that it
    * assumes, if reads have alternatives.
    */
-  | { readonly is: "holds"; readonly events: Int32Array; readonly replayed?: Level; readonly chosen?: Committed }
+  | { readonly kind: "holds"; readonly events: Int32Array; readonly replayed?: Level; readonly chosen?: Committed }
   /** Transactions that no order explains, whatever else the history contains. Ascending, not minimal. */
-  | { readonly is: "violated"; readonly txns: readonly number[] }
-  | { readonly is: "unknown" };
+  | { readonly kind: "violated"; readonly txns: readonly number[] }
+  | { readonly kind: "unknown" };
 
 /** `workMax`: maximum number of steps. */
 export const decide = (committed: Committed, level: Level, workMax: number): Decision => {
@@ -31,14 +31,14 @@ export const decide = (committed: Committed, level: Level, workMax: number): Dec
     // Correct databases need no search.
     const txns = rule === "serializable" && committed.cumulative ? listOrder(committed) : null;
     const events = txns === null ? null : serialEvents(txns);
-    if (events !== null && replay(committed, level, events) === true) return { is: "holds", events, replayed: level };
+    if (events !== null && replay(committed, level, events) === true) return { kind: "holds", events, replayed: level };
     const found = findCommitOrder(committed, rule, order, workMax);
-    if (found.is === "order") return { is: "holds", events: found.events };
-    return found.is === "contradiction" ? violated(found.txns) : { is: "unknown" };
+    if (found.kind === "order") return { kind: "holds", events: found.events };
+    return found.kind === "contradiction" ? violated(found.txns) : { kind: "unknown" };
   }
   const found = findVisibilityOrder(committed, rule, order, workMax);
-  if (found.is === "order") return { is: "holds", events: serialEvents(found.txns) };
-  return found.is === "contradiction" ? violated(found.txns) : { is: "unknown" };
+  if (found.kind === "order") return { kind: "holds", events: serialEvents(found.txns) };
+  return found.kind === "contradiction" ? violated(found.txns) : { kind: "unknown" };
 };
 
 /** Each transaction commits as soon as it has begun. */
@@ -52,7 +52,7 @@ const serialEvents = (txns: Int32Array): Int32Array => {
 };
 
 const violated = (txns: readonly number[]): Decision => ({
-  is: "violated",
+  kind: "violated",
   txns: [...new Set(txns)].sort((a, b) => a - b),
 });
 
@@ -76,11 +76,11 @@ export const decideAll = (
   { levels, known, stepsMax }: Questions,
 ): ReadonlyMap<Level, Decision> => {
   const found = new Map<Level, Decision>();
-  const isOpen = (level: Level): boolean => (found.get(level)?.is ?? "unknown") === "unknown";
+  const isOpen = (level: Level): boolean => (found.get(level)?.kind ?? "unknown") === "unknown";
   const settle = (level: Level, decision: Decision): void => {
     found.set(level, decision);
     for (const other of levels.filter(isOpen)) {
-      if (decision.is === "holds" ? implies(level, other) : decision.is === "violated" && implies(other, level)) {
+      if (decision.kind === "holds" ? implies(level, other) : decision.kind === "violated" && implies(other, level)) {
         found.set(other, decision);
       }
     }
@@ -89,10 +89,10 @@ export const decideAll = (
   const refuteWith = (txns: readonly number[]): void => {
     const part = restrict(committed, txns);
     for (const level of levels) {
-      if (isOpen(level) && decide(part, level, stepsMax(level) ?? 0).is === "violated") settle(level, violated(txns));
+      if (isOpen(level) && decide(part, level, stepsMax(level) ?? 0).kind === "violated") settle(level, violated(txns));
     }
   };
-  for (const level of levels) if (stepsMax(level) === null) found.set(level, { is: "unknown" });
+  for (const level of levels) if (stepsMax(level) === null) found.set(level, { kind: "unknown" });
   for (const [level, decision] of known) settle(level, decision);
   // Starts with the strongest level, because databases usually keep their promises.
   for (
@@ -103,7 +103,7 @@ export const decideAll = (
     if (found.has(next)) continue;
     const decision = decide(committed, next, stepsMax(next)!);
     settle(next, decision);
-    if (decision.is === "violated" && committed.txns > PART_MAX && decision.txns.length <= PART_MAX)
+    if (decision.kind === "violated" && committed.txns > PART_MAX && decision.txns.length <= PART_MAX)
       refuteWith(decision.txns);
   }
   return found;

@@ -6,20 +6,20 @@ export const INITIAL = -1;
 export type Finding =
   /** `txn` read (in `mop`) a value that `writer` aborted, or overwrote itself. */
   | {
-      readonly is: "bad-read";
+      readonly kind: "bad-read";
       readonly txn: number;
       readonly mop: number;
       readonly writer: number;
       readonly element: number;
     }
   /** A read contains an invalid element: repeated, from the future, or never written. */
-  | { readonly is: "odd-element"; readonly txn: number; readonly mop: number; readonly element: number }
+  | { readonly kind: "odd-element"; readonly txn: number; readonly mop: number; readonly element: number }
   /**
    * A read contradicts an earlier operation of the same transaction. `expected`: null for nothing. `prefix`: more
    * elements may precede.
    */
   | {
-      readonly is: "internal";
+      readonly kind: "internal";
       readonly txn: number;
       readonly mop: number;
       readonly expected: readonly number[];
@@ -27,26 +27,26 @@ export type Finding =
     }
   /** Committed writes that replaced aborted ones: `txns` wrote `elements`, in this order. */
   | {
-      readonly is: "dirty-update";
+      readonly kind: "dirty-update";
       readonly key: number;
       readonly txns: readonly number[];
       readonly elements: readonly number[];
     }
   /** Two reads of a list, neither of which is a prefix of the other. */
   | {
-      readonly is: "disagreement";
+      readonly kind: "disagreement";
       readonly key: number;
       readonly txns: readonly number[];
       readonly mops: readonly number[];
     }
   /** All of `txns` read this version of the key and then wrote the key. */
-  | { readonly is: "lost-update"; readonly key: number; readonly txns: readonly number[]; readonly version: number }
+  | { readonly kind: "lost-update"; readonly key: number; readonly txns: readonly number[]; readonly version: number }
   /** A cycle that violates the model exists among these transactions, but none of the reported cycles shows it. */
-  | { readonly is: "exists"; readonly model: string; readonly txns: readonly number[]; readonly size: number };
+  | { readonly kind: "exists"; readonly model: string; readonly txns: readonly number[]; readonly size: number };
 
 /** All transactions of the finding. */
 export const txnsOf = (finding: Finding): readonly number[] => {
-  if (finding.is === "bad-read") return [finding.txn, finding.writer];
+  if (finding.kind === "bad-read") return [finding.txn, finding.writer];
   return "txns" in finding ? finding.txns : [finding.txn];
 };
 

@@ -92,25 +92,25 @@ const REFUSED: { readonly [name: string]: string } = {
 };
 
 export type NamedLevel =
-  | { readonly is: "level"; readonly level: Level }
-  | { readonly is: "refused"; readonly because: string }
-  | { readonly is: "unknown" };
+  | { readonly kind: "level"; readonly level: Level }
+  | { readonly kind: "refused"; readonly because: string }
+  | { readonly kind: "unknown" };
 
 const byName = new Map(LEVELS.map((level) => [level.name, level]));
 
 export const levelNamed = (name: string): NamedLevel => {
   const level = byName.get(ALIASES[name] ?? name);
-  if (level !== undefined) return { is: "level", level };
+  if (level !== undefined) return { kind: "level", level };
   const because = REFUSED[name];
-  return because === undefined ? { is: "unknown" } : { is: "refused", because };
+  return because === undefined ? { kind: "unknown" } : { kind: "refused", because };
 };
 
 /** Problems with the names of claimed levels, one sentence each. */
 export const levelProblems = (names: readonly string[]): readonly string[] =>
   names.flatMap((name) => {
     const named = levelNamed(name);
-    if (named.is === "level") return [];
-    return named.is === "refused"
+    if (named.kind === "level") return [];
+    return named.kind === "refused"
       ? `${name} ${named.because}`
       : `${name}: unknown isolation level (expected one of ${LEVELS.map((level) => level.name).join(", ")})`;
   });

@@ -33,7 +33,7 @@ export const checkListInternal = (
     for (let read = before[mop]!; read >= 0 && txn !== lastFuture; read = before[read]!) {
       if (mopKind[read] !== READ || !contains(history, versions, mopKey[mop]!, read, element)) continue;
       lastFuture = txn;
-      findings.add("future-read", { is: "odd-element", txn, mop: read, element });
+      findings.add("future-read", { kind: "odd-element", txn, mop: read, element });
     }
   }
 };
@@ -60,7 +60,7 @@ const describeInternal = (history: TxnHistory, { before, txnOf }: MopIndex, mop:
   let read = before[mop]!;
   for (; read >= 0 && mopKind[read] !== READ; read = before[read]!) appended.push(mopTarget[read]!);
   const expected = [...(read < 0 ? [] : listRead(history, read)), ...appended.reverse()];
-  return { is: "internal", txn: txnOf[mop]!, mop, expected, prefix: read < 0 };
+  return { kind: "internal", txn: txnOf[mop]!, mop, expected, prefix: read < 0 };
 };
 
 const contains = (history: TxnHistory, versions: VersionLists, key: number, read: number, element: number): boolean => {

@@ -28,13 +28,18 @@ export const checkListReads = (
   const report = (txn: number, mop: number, { aborted, unwritten, repeated }: InvalidElements): void => {
     const length = mopLength[mop]!;
     const first = (positions: readonly number[]): number => lists[mopTarget[mop]!]![positions[0]!]!;
-    const odd = (positions: readonly number[]): Finding => ({ is: "odd-element", txn, mop, element: first(positions) });
+    const odd = (positions: readonly number[]): Finding => ({
+      kind: "odd-element",
+      txn,
+      mop,
+      element: first(positions),
+    });
     if (countBelow(repeated, length) > 0) findings.add("duplicate-elements", odd(repeated));
     findings.addMany("garbage-read", countBelow(unwritten, length), () => odd(unwritten));
     if (txnType[txn] !== OK) return;
     findings.addMany("G1a", countBelow(aborted, length), () => {
       const element = first(aborted);
-      return { is: "bad-read", txn, mop, writer: failed[element]!, element };
+      return { kind: "bad-read", txn, mop, writer: failed[element]!, element };
     });
   };
   for (let i = 0; i < reads.length; i++) {
@@ -46,7 +51,7 @@ export const checkListReads = (
     if (found !== null) report(txn, mop, found);
     const over = overwriter[last]!;
     if (over >= 0 && over !== txn && txnType[txn] === OK)
-      findings.add("G1b", { is: "bad-read", txn, mop, writer: over, element: last });
+      findings.add("G1b", { kind: "bad-read", txn, mop, writer: over, element: last });
   }
   checkAgreement(history, writers, versions, findings);
 };
@@ -97,7 +102,7 @@ const checkAgreement = (history: TxnHistory, writers: Writers, versions: Version
     // Finding the reads takes a pass over all of them, so it is done only for findings that are kept.
     findings.addMany("incompatible-order", 1, () => {
       const mops = odd.map((list) => shortestReadBeyond(history, writers, list, odd));
-      return { is: "disagreement", key, txns: mops.map((mop) => writers.mops.txnOf[mop]!), mops };
+      return { kind: "disagreement", key, txns: mops.map((mop) => writers.mops.txnOf[mop]!), mops };
     });
   }
 };

@@ -35,10 +35,10 @@ interface Clause {
 }
 
 export type Solved =
-  | { readonly is: "ordered" }
+  | { readonly kind: "ordered" }
   /** All nodes and pairs of the proof. */
-  | { readonly is: "contradiction"; readonly nodes: ReadonlySet<number>; readonly pairs: ReadonlySet<number> }
-  | { readonly is: "undecided" };
+  | { readonly kind: "contradiction"; readonly nodes: ReadonlySet<number>; readonly pairs: ReadonlySet<number> }
+  | { readonly kind: "undecided" };
 
 const UNDECIDED = 2;
 const FIRST_RESTART = 100;
@@ -142,7 +142,7 @@ export class OrderSolver {
         this.#resolve(conflict);
         continue;
       }
-      if (this.#order.work > workMax || all > conflictsMax) return { is: "undecided" };
+      if (this.#order.work > workMax || all > conflictsMax) return { kind: "undecided" };
       if (conflicts >= restart) {
         conflicts = 0;
         restart *= RESTART_GROWTH;
@@ -151,7 +151,7 @@ export class OrderSolver {
       }
       let pair = this.#open.pop();
       while (pair >= 0 && this.#value[2 * pair] !== UNDECIDED) pair = this.#open.pop();
-      if (pair < 0) return { is: "ordered" };
+      if (pair < 0) return { kind: "ordered" };
       this.#decide(this.#edges.suggest(pair));
     }
   }
@@ -381,7 +381,7 @@ export class OrderSolver {
         if (this.#isCertain(choice >> 1)) for (const before of this.#proved(choice >> 1)) clauses.add(before);
       }
     }
-    return { is: "contradiction", nodes, pairs };
+    return { kind: "contradiction", nodes, pairs };
   }
 
   /** Explains how the edge would have closed a cycle: adds the nodes of the path, and returns its labels. */

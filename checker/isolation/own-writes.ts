@@ -46,7 +46,7 @@ export const withoutOwnWrites = (history: TxnHistory, { mops }: Writers): Withou
     reported = txn;
     const expected: number[] = [];
     for (own = latest[key]!; own >= 0; own = isList ? appendedBefore[own]! : -1) expected.unshift(own);
-    missed.add("internal", { is: "internal", txn, mop, expected, prefix: isList });
+    missed.add("internal", { kind: "internal", txn, mop, expected, prefix: isList });
   }
   return { history: { ...history, mopLength }, missed };
 };

@@ -19,9 +19,9 @@ export const checkRegisterReads = (history: TxnHistory, writers: Writers, findin
     if (txnType[txn] !== OK || element === NOTHING) continue;
     const aborted = failed[element]!;
     const over = overwriter[element]!;
-    if (aborted >= 0) findings.add("G1a", { is: "bad-read", txn, mop, writer: aborted, element });
-    else if (writer[element]! < 0) findings.add("garbage-read", { is: "odd-element", txn, mop, element });
-    if (over !== txn && over >= 0) findings.add("G1b", { is: "bad-read", txn, mop, writer: over, element });
+    if (aborted >= 0) findings.add("G1a", { kind: "bad-read", txn, mop, writer: aborted, element });
+    else if (writer[element]! < 0) findings.add("garbage-read", { kind: "odd-element", txn, mop, element });
+    if (over !== txn && over >= 0) findings.add("G1b", { kind: "bad-read", txn, mop, writer: over, element });
     if (writer[element] === txn) ofOwnWrites.push(mop);
   }
   checkInternal(history, writers, findings);
@@ -38,7 +38,7 @@ const checkInternal = ({ txnType, mopKind, mopTarget }: TxnHistory, { mops }: Wr
     const known = mopTarget[before[mop]!]!;
     if (txnType[txn] !== OK || txn === reported || mopKind[mop] !== READ || known === mopTarget[mop]) continue;
     reported = txn;
-    findings.add("internal", { is: "internal", txn, mop, expected: known === NOTHING ? [] : [known], prefix: false });
+    findings.add("internal", { kind: "internal", txn, mop, expected: known === NOTHING ? [] : [known], prefix: false });
   }
 };
 
@@ -52,7 +52,7 @@ const checkFuture = (history: TxnHistory, { mops }: Writers, reads: readonly num
     for (let later = mop + 1; txn !== reported && later < mopStart[txn]! + mopCount[txn]!; later++) {
       if (mopKind[later] !== WRITE || mopTarget[later] !== element) continue;
       reported = txn;
-      findings.add("future-read", { is: "odd-element", txn, mop, element });
+      findings.add("future-read", { kind: "odd-element", txn, mop, element });
     }
   }
 };

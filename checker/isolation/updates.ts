@@ -34,7 +34,7 @@ export const checkDirtyUpdates = (
       }
       if (type === OK && aborted) {
         findings.add("dirty-update", {
-          is: "dirty-update",
+          kind: "dirty-update",
           key,
           txns: [...txns, writer],
           elements: [...elements, element],
@@ -88,6 +88,6 @@ export const checkLostUpdates = (
     else groups.set(name, { key, version, txns: [first[slot]!, txn] });
   }
   for (const group of groups.values()) {
-    if (group.txns.length > 1) findings.add("lost-update", { is: "lost-update", ...group });
+    if (group.txns.length > 1) findings.add("lost-update", { kind: "lost-update", ...group });
   }
 };

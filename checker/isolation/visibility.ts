@@ -28,10 +28,10 @@ export type VisibilityRule = "uncommitted" | "committed" | "monotonic" | "atomic
 
 export type VisibilityOrder =
   /** Transactions in a commit order that explains the history. */
-  | { readonly is: "order"; readonly txns: Int32Array }
+  | { readonly kind: "order"; readonly txns: Int32Array }
   /** Transactions that no order explains, whatever else the history contains. Not minimal. */
-  | { readonly is: "contradiction"; readonly txns: readonly number[] }
-  | { readonly is: "out of budget" };
+  | { readonly kind: "contradiction"; readonly txns: readonly number[] }
+  | { readonly kind: "out of budget" };
 
 export const findVisibilityOrder = (
   committed: Committed,
@@ -44,8 +44,8 @@ export const findVisibilityOrder = (
     (committed.cumulative ? requireWholeAppends : requireWholeWrites)(committed, rule === "atomic", found);
     if (rule === "atomic" && order === "process") requireOwnProcess(committed, found);
     if (rule === "atomic" && order === "realtime") requireCompleted(committed, found);
-  } else if (rule === "causal" && !requireCausal(committed, order, found, workMax)) return { is: "out of budget" };
-  if (found.contradiction !== null) return { is: "contradiction", txns: found.contradiction };
+  } else if (rule === "causal" && !requireCausal(committed, order, found, workMax)) return { kind: "out of budget" };
+  if (found.contradiction !== null) return { kind: "contradiction", txns: found.contradiction };
   const { txns, readStart, readWriter } = committed;
   const { edges } = found;
   const nodes = txns + linksOf(committed, order);
@@ -54,14 +54,14 @@ export const findVisibilityOrder = (
   const reads = rule === "uncommitted" ? undefined : { nodes: txns, start: readStart, to: readWriter };
   const sequence = topological(edges.backwards(nodes), reads)?.reverse();
   if (sequence !== undefined)
-    return { is: "order", txns: nodes === txns ? sequence : sequence.filter((node) => node < txns) };
+    return { kind: "order", txns: nodes === txns ? sequence : sequence.filter((node) => node < txns) };
   for (let txn = 0; reads !== undefined && txn < txns; txn++) {
     for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
       if (readWriter[read]! >= 0) edges.add(readWriter[read]!, txn);
     }
   }
   const inside = shortCycle(edges.forwards(nodes)).filter((node) => node < txns);
-  return { is: "contradiction", txns: [...new Set([...inside, ...found.reasonsAmong(inside)])] };
+  return { kind: "contradiction", txns: [...new Set([...inside, ...found.reasonsAmong(inside)])] };
 };
 
 /**

@@ -16,11 +16,11 @@
 import { INIT, NONE, type RegisterNumbers, markRelevant } from "./register-history.js";
 
 export type DistinctAnswer =
-  | { readonly is: "valid" }
+  | { readonly kind: "valid" }
   /** Some value is written twice, or the initial value is written. This check does not apply. */
-  | { readonly is: "declined" }
+  | { readonly kind: "declined" }
   /** Positions of operations that contradict each other, together with the writes of the values that they returned. */
-  | { readonly is: "invalid"; readonly positions: readonly number[] };
+  | { readonly kind: "invalid"; readonly positions: readonly number[] };
 
 /** Bounds of a cluster or chain, and the operations that define them (NONE: the initial state). */
 interface Zone {
@@ -33,7 +33,7 @@ interface Zone {
 export function checkDistinct(history: RegisterNumbers): DistinctAnswer {
   const keep = markRelevant(history);
   const answer = findContradiction(history, keep);
-  return Array.isArray(answer) ? { is: "invalid", positions: addWitnesses(history, keep, answer) } : { is: answer };
+  return Array.isArray(answer) ? { kind: "invalid", positions: addWitnesses(history, keep, answer) } : { kind: answer };
 }
 
 /** Finds operations that contradict each other. */

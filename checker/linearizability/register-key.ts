@@ -49,12 +49,12 @@ export class RegisterKey extends KeyCheck {
       return;
     }
     const answer = checkDistinct(this.#history);
-    if (answer.is !== "declined") this.answer = answer.is;
-    if (answer.is === "valid") return;
+    if (answer.kind !== "declined") this.answer = answer.kind;
+    if (answer.kind === "valid") return;
     // If a single operation is impossible, that is the shortest explanation, whichever check found the violation.
     const impossible = new Sources(this.#history).impossible();
     if (impossible.length > 0) [this.answer, this.#clash] = ["invalid", impossible];
-    else if (answer.is === "invalid") this.#clash = answer.positions;
+    else if (answer.kind === "invalid") this.#clash = answer.positions;
   }
 
   protected createInput(): SearchInput {

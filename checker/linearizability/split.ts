@@ -23,9 +23,9 @@ export interface ModelChoice {
 const NOT_THE_STORE = ["dump"];
 
 export type Chosen =
-  | { readonly is: "model"; readonly model: Model<unknown> }
+  | { readonly kind: "model"; readonly model: Model<unknown> }
   /** No model supports this history. */
-  | { readonly is: "none"; readonly name: string; readonly because: string };
+  | { readonly kind: "none"; readonly name: string; readonly because: string };
 
 /** Chooses the model of a history. It must support all operations that did not fail. */
 export function choose(history: History, choice: ModelChoice): Chosen {
@@ -35,17 +35,17 @@ export function choose(history: History, choice: ModelChoice): Chosen {
   if (name === null) {
     const fs = names.filter((f) => !NOT_THE_STORE.includes(f)).toSorted();
     return {
-      is: "none",
+      kind: "none",
       name: "none",
       because: `no model supports all of these operations: ${fs.join(", ")}; specify a model`,
     };
   }
   const wrong = [...columnsOf(history).initial.values()].find((value) => typeof value !== "number");
   if ((name === "counter" || name === "semaphore") && wrong !== undefined)
-    return { is: "none", name, because: `the initial value ${JSON.stringify(wrong)} is not a number` };
+    return { kind: "none", name, because: `the initial value ${JSON.stringify(wrong)} is not a number` };
   const model = typeof name === "string" ? createModel(nameOf(name), choice.initial) : name;
   const problem = problemOf(history, model);
-  return problem === null ? { is: "model", model } : { is: "none", name: model.name, because: problem };
+  return problem === null ? { kind: "model", model } : { kind: "none", name: model.name, because: problem };
 }
 
 function problemOf(history: History, model: Model<unknown>): string | null {

@@ -25,9 +25,9 @@ import { NONE, StreamColumns } from "./stream-columns.js";
 import { sweep } from "./sweep.js";
 
 export type StreamResult =
-  | { readonly is: "valid"; readonly verdict: Verdict<LinearizabilityDetails>; readonly isVacuous: boolean }
-  | { readonly is: "invalid"; readonly verdict: Verdict<LinearizabilityDetails>; readonly focus: Focus }
-  | { readonly is: "declined"; readonly because: string };
+  | { readonly kind: "valid"; readonly verdict: Verdict<LinearizabilityDetails>; readonly isVacuous: boolean }
+  | { readonly kind: "invalid"; readonly verdict: Verdict<LinearizabilityDetails>; readonly focus: Focus }
+  | { readonly kind: "declined"; readonly because: string };
 
 const READ = 0;
 const WRITE = 1;
@@ -127,7 +127,7 @@ export class RegisterStream implements OperationObserver {
 
   /** The result for the whole history. Call it after the reader's own `end`. */
   finish(): StreamResult {
-    if (this.#declined !== null) return { is: "declined", because: this.#declined };
+    if (this.#declined !== null) return { kind: "declined", because: this.#declined };
     const columns = this.#columns;
     const elements = this.#elements;
     const found = sweep({
@@ -136,11 +136,11 @@ export class RegisterStream implements OperationObserver {
       keyOf: (value) => elements.keys.buffer[value]!,
       initialOf: (key) => columns.initialOf(key),
     });
-    if (found.is === "declined") return found;
+    if (found.kind === "declined") return found;
     const clashes = new Map(found.clashes);
     for (const [key, values] of this.#impossible) clashes.set(key, [...(clashes.get(key) ?? []), ...values]);
     const verdict = this.#verdict(clashes);
-    if (clashes.size === 0) return { is: "valid", verdict, isVacuous: !this.#hasRead || !this.#hasWritten };
+    if (clashes.size === 0) return { kind: "valid", verdict, isVacuous: !this.#hasRead || !this.#hasWritten };
     const { values } = this.#table!;
     const first = [...clashes].sort(([a], [b]) => a - b).slice(0, EXPLAINED_MAX);
     const { selections, isWhole } = selectFocus(new Map(first), columns, found.next);
@@ -151,7 +151,7 @@ export class RegisterStream implements OperationObserver {
       values: valuesOf(selection.values),
       seen: valuesOf(selection.seen),
     }));
-    return { is: "invalid", verdict, focus: new Focus(keys, isWhole, verdict) };
+    return { kind: "invalid", verdict, focus: new Focus(keys, isWhole, verdict) };
   }
 
   #verdict(clashes: ReadonlyMap<number, readonly number[]>): Verdict<LinearizabilityDetails> {

@@ -11,13 +11,13 @@ export interface SweepInput {
 
 export type Swept =
   | {
-      readonly is: "swept";
+      readonly kind: "swept";
       /** For each invalid key, the values whose operations contradict each other. */
       readonly clashes: ReadonlyMap<number, readonly number[]>;
       /** For each value, the value that a successful cas replaced it by, or NONE. */
       readonly next: Int32Array;
     }
-  | { readonly is: "declined"; readonly because: string };
+  | { readonly kind: "declined"; readonly because: string };
 
 /** Bounds of a value and the values that follow it by cas, as in `distinct.ts`. */
 interface Zone {
@@ -55,7 +55,7 @@ export function sweep(input: SweepInput): Swept {
     if (from === NONE || !kept(value)) continue;
     const key = keyOf(value);
     if (columns.wrote[from] === NONE && from !== input.initialOf(key) && columns.seenFirst[from] === NEVER) {
-      return { is: "declined", because: "a cas of unknown outcome took effect on a value that nobody wrote" };
+      return { kind: "declined", because: "a cas of unknown outcome took effect on a value that nobody wrote" };
     }
     const twin = next[from]!;
     if (twin !== NONE) clash(key, [from, twin, value]);
@@ -63,7 +63,7 @@ export function sweep(input: SweepInput): Swept {
   }
   const roots = findChainStarts(input, next, kept, clash);
   sweepZones(input, { next, roots, clash });
-  return { is: "swept", clashes, next };
+  return { kind: "swept", clashes, next };
 }
 
 /**

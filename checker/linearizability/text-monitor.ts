@@ -42,6 +42,6 @@ export function checkText(operations: readonly Operation[]): "valid" | "declined
   }
   const [start, end] = [Float64Array.from(operations, (op) => op.invoked), Float64Array.from(operations, endOf)];
   const answer = checkDistinct({ from, to, start, end, valueCount: operations.length + 1 });
-  if (answer.is !== "invalid") return answer.is;
+  if (answer.kind !== "invalid") return answer.kind;
   return answer.positions.flatMap((i) => [operations[i]!, operations[readers[i]!] ?? []].flat());
 }

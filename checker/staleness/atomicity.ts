@@ -184,9 +184,9 @@ const analyseKey = (register: Register, budget: { steps: number; readonly stepsM
   const clash = findConflict(zones, NO_SHIFT);
   if (clash === null) return { ...facts, k: 1, exact: complete, proof: [] };
   const two = checkTwoAtomic(clusters, budget);
-  if (two.is === "two-atomic") return { ...facts, k: 2, exact: complete, proof: collectProof(zones, clash) };
+  if (two.kind === "two-atomic") return { ...facts, k: 2, exact: complete, proof: collectProof(zones, clash) };
   const stale = findStalestRead(register);
-  if (two.is === "budget")
+  if (two.kind === "budget")
     return { ...facts, k: Math.max(2, stale.versions + 1), exact: false, proof: collectProof(zones, clash) };
   const proof = stale.versions + 1 > 3 ? stale.proof : two.left.slice(0, LEFT_MAX);
   return { ...facts, k: Math.max(3, stale.versions + 1), exact: false, proof };

@@ -14,10 +14,10 @@ import type { Operation } from "../history/operation.js";
 import { BY_INDEX, type ValueCluster, type ValueClusters, computeZones } from "./clusters.js";
 
 export type TwoAtomicResult =
-  | { readonly is: "two-atomic" }
+  | { readonly kind: "two-atomic" }
   /** `left`: operations that have no such order on their own. */
-  | { readonly is: "not"; readonly left: readonly Operation[] }
-  | { readonly is: "budget" };
+  | { readonly kind: "not"; readonly left: readonly Operation[] }
+  | { readonly kind: "budget" };
 
 export interface TwoAtomicBudget {
   steps: number;
@@ -28,9 +28,9 @@ export const checkTwoAtomic = ({ clusters }: ValueClusters, budget: TwoAtomicBud
   const search = new Search(clusters, budget);
   while (search.hasWrites()) {
     if (search.candidates().some((write) => search.tryEpoch(write))) continue;
-    return budget.steps > budget.stepsMax ? { is: "budget" } : { is: "not", left: search.left() };
+    return budget.steps > budget.stepsMax ? { kind: "budget" } : { kind: "not", left: search.left() };
   }
-  return { is: "two-atomic" };
+  return { kind: "two-atomic" };
 };
 
 /** Writes are numbered by when they took effect, reads by their invocations. */

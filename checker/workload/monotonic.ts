@@ -139,7 +139,7 @@ const findCycle = (observations: readonly Observation[], realTime: boolean): rea
   for (const list of byKey.values()) nodes = addLevels(edges, nodes, list);
   if (realTime) nodes = addTimes(edges, nodes, observations);
   const sorted = sortTopologically(nodes, edges);
-  if (sorted.is === "order") return [];
+  if (sorted.kind === "order") return [];
   const through = sorted.edges.map((edge) => edges.from[edge]!);
   return through.flatMap((node) => observations[node] ?? []);
 };

@@ -46,9 +46,9 @@ export const CLOCK: FaultDefinition<typeof fields> = {
   place: placeOnRunningNodes,
   inject: setClocks,
   describe: ({ skew }, nodes) => {
-    if (skew.is === "rate") return `clock of ${nodes} runs ${skew.rate} times as fast`;
+    if (skew.kind === "rate") return `clock of ${nodes} runs ${skew.rate} times as fast`;
     const off = `${formatNumber(Math.abs(skew.offsetMs))} ms ${skew.offsetMs < 0 ? "back" : "ahead"}`;
-    return skew.is === "bump"
+    return skew.kind === "bump"
       ? `clock of ${nodes} set ${off}`
       : `clock of ${nodes} jumps ${off} and back every ${formatNumber(skew.periodMs)} ms`;
   },
@@ -61,18 +61,18 @@ async function setClocks(context: InjectionContext, { who, skew }: ClockFault): 
   const clocks = targets.map((target) =>
     context.sharedFault<ClockSetting>(`clock of ${target.name}`, async (value) => target.setClock?.(value)),
   );
-  const setting = skew.is === "rate" ? { offsetMs: 0, rate: skew.rate } : { offsetMs: skew.offsetMs, rate: 1 };
+  const setting = skew.kind === "rate" ? { offsetMs: 0, rate: skew.rate } : { offsetMs: skew.offsetMs, rate: 1 };
   const startMs = Date.now();
   const applied = await context.apply(clocks, setting);
   const readOffsets = () => Promise.all(targets.map(readOffset));
   const observed = await readOffsets();
-  if (skew.is === "strobe") applied.flap({ onMs: skew.periodMs, offMs: skew.periodMs });
+  if (skew.kind === "strobe") applied.flap({ onMs: skew.periodMs, offMs: skew.periodMs });
   /** The offset of a clock with another rate grows, so it is read late. */
-  const readDuring = async () => (skew.is === "rate" ? readOffsets() : observed);
+  const readDuring = async () => (skew.kind === "rate" ? readOffsets() : observed);
   let during: Offsets | null = null;
   let after: Offsets = [];
   return {
-    is: "done",
+    kind: "done",
     value: { ...describeTargets(selected), skew },
     undo: async () => {
       during ??= await readDuring();
@@ -131,7 +131,7 @@ function proveSkew(what: {
     const offset = during[i] ?? null;
     if (offset === null)
       return { effective: false, description: `${name} does not report its clock, so there is no evidence` };
-    const wantedMs = skew.is === "rate" ? (skew.rate - 1) * (offset.atMs - startMs) : skew.offsetMs;
+    const wantedMs = skew.kind === "rate" ? (skew.rate - 1) * (offset.atMs - startMs) : skew.offsetMs;
     const slackMs = CLOCK_SLACK_MS + CLOCK_SHARE * Math.abs(wantedMs);
     const isNear = offset.leastMs <= wantedMs + slackMs && offset.mostMs >= wantedMs - slackMs;
     // If the interval contains 0, the clock may be unchanged.

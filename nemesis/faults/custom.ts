@@ -41,7 +41,7 @@ export const CUSTOM: FaultDefinition<typeof fields> = {
     const injected = await context.withTimeout(name, inject(selected.targets.map((target) => target.name)));
     let undone: Promise<void> | null = null;
     return {
-      is: "done",
+      kind: "done",
       value: describeTargets(selected),
       undo: () => (undone ??= context.withTimeout(`the end of ${name}`, injected.undo())),
       evidence: injected.evidence,

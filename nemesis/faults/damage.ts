@@ -39,15 +39,15 @@ const damageFields = {
 export type Damage = Values<typeof damageFields>["damage"];
 
 /** The kinds of damage that every node supports; undefined: all. */
-const findSupported = (targets: readonly Target[], is: Damage["is"]) =>
-  targets.find(({ damages }) => damages?.includes(is) === false)?.damages;
+const findSupported = (targets: readonly Target[], kind: Damage["kind"]) =>
+  targets.find(({ damages }) => damages?.includes(kind) === false)?.damages;
 
 /** The damage is permanent, except that a node which cannot start with it gets its files back when the fault ends. */
 export const DAMAGE: FaultDefinition<typeof damageFields> = {
   fields: damageFields,
   findMissingCapability: needNodeMethods({ damage: "damage the files of", kill: "kill", start: "start" }),
-  findUnsupportedOption: ({ targets }, { damage: { is } }) =>
-    explainUnsupportedValue("damage", is, findSupported(targets, is)),
+  findUnsupportedOption: ({ targets }, { damage: { kind } }) =>
+    explainUnsupportedValue("damage", kind, findSupported(targets, kind)),
   limitParams: ({ targets: [first] }) => ({ "damage.kinds": first?.damages }),
   parseSubject: parseNodes,
   halts: "down",
@@ -62,9 +62,9 @@ export const DAMAGE: FaultDefinition<typeof damageFields> = {
 };
 
 function describeDamage(damage: Damage): string {
-  if (damage.is === "lose-unsynced") return "unsynced data lost";
-  if (damage.is === "torn") return "last write torn";
-  if (damage.is === "truncate") return `last ${formatNumber(damage.bytes)} bytes of a file truncated`;
+  if (damage.kind === "lose-unsynced") return "unsynced data lost";
+  if (damage.kind === "torn") return "last write torn";
+  if (damage.kind === "truncate") return `last ${formatNumber(damage.bytes)} bytes of a file truncated`;
   const { bits = 1 } = damage;
   return `${bits === 1 ? "a bit" : `${formatNumber(bits)} bits`} flipped`;
 }
@@ -125,7 +125,7 @@ async function changeFiles(
     const { description, restore } = await context.withTimeout(`${method} of ${target.name}`, change(target));
     target.allowExit?.(NOT_CHANGED, 0);
     // A database must survive a power failure. It may refuse to work without data that it had synced.
-    if (description !== null && record.damage?.is !== "lose-unsynced")
+    if (description !== null && record.damage?.kind !== "lose-unsynced")
       target.allowExit?.(`its files were ${method === "wipe" ? "deleted" : "damaged"}`, Infinity);
     const node: ChangedNode = { target, description, startError: null, restore };
     changed.push(node);
@@ -136,7 +136,7 @@ async function changeFiles(
   await context.applyOrRevert(waitForAll(targets.map(changeNode)), release);
   if (changed.every(({ description }) => description === null)) return unsupported(`nothing to ${method}`);
   return {
-    is: "done",
+    kind: "done",
     value: {
       ...describeTargets(selected),
       ...record,

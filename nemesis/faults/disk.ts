@@ -38,24 +38,24 @@ type DiskFault = Values<typeof fields>;
 export type DiskFailure = DiskFault["failure"];
 
 /** The failures that every node supports; undefined: all. */
-const findSupported = (targets: readonly Target[], is: DiskFailure["is"]) =>
-  targets.find(({ diskFailures }) => diskFailures?.includes(is) === false)?.diskFailures;
+const findSupported = (targets: readonly Target[], kind: DiskFailure["kind"]) =>
+  targets.find(({ diskFailures }) => diskFailures?.includes(kind) === false)?.diskFailures;
 
 export const DISK: FaultDefinition<typeof fields> = {
   fields,
   findMissingCapability: needNodeMethods({ setDisk: "inject disk faults into" }),
-  findUnsupportedOption: ({ targets }, { failure: { is } }) =>
-    explainUnsupportedValue("disk failure", is, findSupported(targets, is)),
+  findUnsupportedOption: ({ targets }, { failure: { kind } }) =>
+    explainUnsupportedValue("disk failure", kind, findSupported(targets, kind)),
   limitParams: ({ targets: [first] }) => ({ "disk.failures": first?.diskFailures }),
   parseSubject: parseNodes,
   // A disk error may stop its node, and a stopped node has no clock and needs no CPU.
   halts: "at-risk",
-  isHalting: ({ failure }) => failure.is !== "slow",
+  isHalting: ({ failure }) => failure.kind !== "slow",
   place: placeOnRunningNodes,
   inject: breakDisks,
   describe: ({ failure }, nodes) => {
-    if (failure.is === "full" || failure.is === "read-only") return `disk of ${nodes} ${failure.is}`;
-    if (failure.is === "slow")
+    if (failure.kind === "full" || failure.kind === "read-only") return `disk of ${nodes} ${failure.kind}`;
+    if (failure.kind === "slow")
       return `disk of ${nodes} takes ${formatNumber(failure.delayMs)} ms longer for every ${failure.on}`;
     const { probability = 1, on } = failure;
     return `disk of ${nodes} fails ${probability < 1 ? `${formatShare(probability)} of its` : "all"} ${on}s`;
@@ -71,7 +71,7 @@ async function breakDisks(context: InjectionContext, { who, failure }: DiskFault
   const isFailing = new Set<Target>();
   const disks = targets.map((target) =>
     context.sharedFault<DiskFailure>(`disk of ${target.name}`, async (value) => {
-      if (value !== null && value.is !== "slow") isFailing.add(target);
+      if (value !== null && value.kind !== "slow") isFailing.add(target);
       // A node may notice a failed call only after the disk works again.
       if (isFailing.has(target)) target.allowExit?.("its disk failed", value === null ? NOTICED_WITHIN_MS : Infinity);
       if (value === null) isFailing.delete(target);
@@ -86,7 +86,7 @@ async function breakDisks(context: InjectionContext, { who, failure }: DiskFault
   let last: readonly number[] | null = null;
   let exited: readonly boolean[] = [];
   return {
-    is: "done",
+    kind: "done",
     value: { ...describeTargets(selected), failure },
     undo: async () => {
       last ??= await countHits();

@@ -47,7 +47,7 @@ async function repeatMaintenance(context: InjectionContext, { who }: Values<type
     })),
   );
   return {
-    is: "done",
+    kind: "done",
     value: describeTargets(selected),
     undo: () => repeater.stop(),
     evidence: async () => ({

@@ -58,7 +58,7 @@ async function changeMembers(
   const during = await members();
   let after: readonly NodeName[] | null = null;
   return {
-    is: "done",
+    kind: "done",
     value: { nodes },
     undo: async () => {
       await applied.undo();

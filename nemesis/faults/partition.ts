@@ -225,7 +225,7 @@ async function cutLinks(context: InjectionContext, fault: Values<typeof fields>)
       ...(leader === undefined ? {} : { leader }),
     },
   });
-  if (cut.is !== "done" || context.system.watchBypass === undefined) return cut;
+  if (cut.kind !== "done" || context.system.watchBypass === undefined) return cut;
   const watch = context.system.watchBypass(links);
   return {
     ...cut,

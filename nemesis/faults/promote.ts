@@ -72,7 +72,7 @@ const explainFailure = (work: Promise<void>): Promise<string | null> => work.the
 
 function describePromotion(node: NodeName, before: NodeName | null, after: NodeName | null): InjectionResult {
   return {
-    is: "done",
+    kind: "done",
     value: { nodes: [node], ...(before === null ? {} : { before }) },
     undo: () => Promise.resolve(),
     evidence: async () => ({

@@ -58,7 +58,7 @@ async function injectCrashLoop(
   );
   let after: readonly (string | null)[] = [];
   return {
-    is: "done",
+    kind: "done",
     value: { ...describeTargets(selected), upMs, downMs },
     undo: async () => {
       await Promise.all(repeaters.map((repeater) => repeater.stop()));
@@ -127,7 +127,7 @@ async function injectRollingRestart(
   const repeater = context.repeat(last === undefined ? steps : [...steps, up(last)], true);
   let after: readonly (string | null)[] = [];
   return {
-    is: "done",
+    kind: "done",
     value: { ...describeTargets(selected), downMs, gapMs, signal },
     undo: async () => {
       await repeater.stop();

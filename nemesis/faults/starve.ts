@@ -45,7 +45,7 @@ async function limitCpu(
   let last: readonly number[] | null = null;
   let tookMs = 0;
   return {
-    is: "done",
+    kind: "done",
     value: { ...describeTargets(selected), cpuShare, by },
     undo: async () => {
       last ??= await starvedMs();

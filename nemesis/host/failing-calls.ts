@@ -28,7 +28,7 @@ const POINTS = {
 } as const;
 
 /** libfiu makes calls fail; it cannot delay them. */
-export const FAILING_CALL_FAILURES = ["full", "read-only", "errors"] as const satisfies readonly DiskFailure["is"][];
+export const FAILING_CALL_FAILURES = ["full", "read-only", "errors"] as const satisfies readonly DiskFailure["kind"][];
 
 const ERRNO = { EIO: 5, ENOSPC: 28, EROFS: 30 } as const;
 
@@ -95,9 +95,9 @@ function planFailures(failure: DiskFailure): {
   readonly points: readonly string[];
   readonly command: (point: string) => string;
 } {
-  if (failure.is === "slow") throw new Error("libfiu cannot make calls slow, only make them fail");
-  if (failure.is !== "errors") {
-    const errno = failure.is === "full" ? ERRNO.ENOSPC : ERRNO.EROFS;
+  if (failure.kind === "slow") throw new Error("libfiu cannot make calls slow, only make them fail");
+  if (failure.kind !== "errors") {
+    const errno = failure.kind === "full" ? ERRNO.ENOSPC : ERRNO.EROFS;
     return { points: WRITES, command: (point) => `enable name=${point},failnum=-1,failinfo=${errno}` };
   }
   const { on, probability = 1 } = failure;

@@ -35,7 +35,7 @@ export interface DamageOptions {
 }
 
 /** Damage that needs no knowledge of what was synced. */
-export const FILE_DAMAGES = ["torn", "flip", "truncate"] as const satisfies readonly Damage["is"][];
+export const FILE_DAMAGES = ["torn", "flip", "truncate"] as const satisfies readonly Damage["kind"][];
 
 let copied = 0;
 
@@ -55,7 +55,7 @@ export function damageFiles(damage: Damage, options: DamageOptions): DamageResul
   const fd = openSync(file, "r+");
   let done: string | null;
   try {
-    done = DAMAGES[damage.is](fd, damage, options.syncedBytes?.(file) ?? null, draw);
+    done = DAMAGES[damage.kind](fd, damage, options.syncedBytes?.(file) ?? null, draw);
   } finally {
     closeSync(fd);
   }
@@ -69,7 +69,7 @@ export function damageFiles(damage: Damage, options: DamageOptions): DamageResul
 
 type ApplyDamage = (fd: number, damage: Damage, syncedBytes: number | null, draw: () => number) => string | null;
 
-const DAMAGES: Readonly<Record<Damage["is"], ApplyDamage>> = {
+const DAMAGES: Readonly<Record<Damage["kind"], ApplyDamage>> = {
   "lose-unsynced": (fd, _, syncedBytes) => {
     const { size } = fstatSync(fd);
     if (syncedBytes === null || syncedBytes >= size) return null;
@@ -93,7 +93,7 @@ const DAMAGES: Readonly<Record<Damage["is"], ApplyDamage>> = {
   flip: (fd, damage, _, draw) => {
     const size = findUsedSize(fd);
     if (size === 0) return null;
-    const bits = damage.is === "flip" ? (damage.bits ?? 1) : 1;
+    const bits = damage.kind === "flip" ? (damage.bits ?? 1) : 1;
     const byte = Buffer.alloc(1);
     const places: number[] = [];
     for (let i = 0; i < bits; i++) {
@@ -107,7 +107,7 @@ const DAMAGES: Readonly<Record<Damage["is"], ApplyDamage>> = {
   },
   truncate: (fd, damage) => {
     const size = findUsedSize(fd);
-    const bytes = Math.min(size, damage.is === "truncate" ? damage.bytes : 0);
+    const bytes = Math.min(size, damage.kind === "truncate" ? damage.bytes : 0);
     if (bytes === 0) return null;
     ftruncateSync(fd, size - bytes);
     return `truncated the last ${bytes} of ${size} used bytes`;

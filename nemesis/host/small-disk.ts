@@ -41,8 +41,8 @@ export async function openSmallDisk(
   return {
     diskFailures: SMALL_DISK_FAILURES,
     async setDisk(failure) {
-      if (failure !== null && failure.is !== "full")
-        throw new Error(`unsupported disk failure: ${failure.is} (expected full)`);
+      if (failure !== null && failure.kind !== "full")
+        throw new Error(`unsupported disk failure: ${failure.kind} (expected full)`);
       if (failure === null) rmSync(filler, { force: true });
       else fill(filler);
       isFull = failure === null ? null : () => !hasRoom(join(path, `${FILLER}-probe`));

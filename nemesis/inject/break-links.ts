@@ -38,7 +38,7 @@ export async function breakLinks<V>(
   if (flap !== undefined) applied.flap(flap);
   let last: readonly LinkCounters[] | null = null;
   return {
-    is: "done",
+    kind: "done",
     value: record,
     undo: async () => {
       // If the counters cannot be read, the fault is undone anyway and there is no evidence.

@@ -36,7 +36,7 @@ export async function haltNodes(
   if (flap !== undefined) applied.flap(flap);
   let after: readonly (string | null)[] = [];
   return {
-    is: "done",
+    kind: "done",
     value: { ...describeTargets(selected), ...record, ...(flap && { flap }) },
     undo: async () => {
       await applied.undo();

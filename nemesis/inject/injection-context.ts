@@ -36,9 +36,9 @@ export interface AppliedFault {
   readonly describeFlapping: () => string;
 }
 
-export type Unsupported = Extract<InjectionResult, { readonly is: "unsupported" }>;
+export type Unsupported = Extract<InjectionResult, { readonly kind: "unsupported" }>;
 
-export const unsupported = (why: string): Unsupported => ({ is: "unsupported", why });
+export const unsupported = (why: string): Unsupported => ({ kind: "unsupported", why });
 
 /** Nodes that a fault can be applied to, and why the others were skipped. */
 export interface SelectedTargets {

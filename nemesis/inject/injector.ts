@@ -32,7 +32,7 @@ export class Injector {
       const { f, ...fields } = fault;
       return await definitionOf(f).inject(this.#context, fields);
     } catch (error) {
-      return { is: "failed", why: errorMessage(error) };
+      return { kind: "failed", why: errorMessage(error) };
     }
   }
 

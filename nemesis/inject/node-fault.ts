@@ -52,10 +52,10 @@ export function createNodeFault(
         endJournalEntries();
         return;
       }
-      const is = await findCurrentFault(target, before);
-      if (isDown(is)) await run("start");
+      const kind = await findCurrentFault(target, before);
+      if (isDown(kind)) await run("start");
       if (value === "paused") await pause();
-      else if (is === "paused") await run("resume");
+      else if (kind === "paused") await run("resume");
       if (value === null) endJournalEntries();
     },
   });

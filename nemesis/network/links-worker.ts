@@ -15,18 +15,18 @@ try {
   // Only openLinks starts this worker, and it passes LinksOptions.
   const relay = await openRelay(workerData as LinksOptions);
   port.on("message", (request: WorkerRequest) => void handleRequest(relay, request));
-  reply({ is: "open", addresses: relay.addresses() });
+  reply({ kind: "open", addresses: relay.addresses() });
 } catch (error) {
-  reply({ is: "failed", why: errorMessage(error) });
+  reply({ kind: "failed", why: errorMessage(error) });
 }
 
 async function handleRequest(relay: Relay, request: WorkerRequest): Promise<void> {
   try {
     if (request.call === "messages")
-      reply({ is: "messages", id: request.id, messages: await relay.messages(request.sinceMs) });
-    else reply({ is: "done", id: request.id, counters: await applyRequest(relay, request) });
+      reply({ kind: "messages", id: request.id, messages: await relay.messages(request.sinceMs) });
+    else reply({ kind: "done", id: request.id, counters: await applyRequest(relay, request) });
   } catch (error) {
-    reply({ is: "wrong", id: request.id, why: errorMessage(error) });
+    reply({ kind: "wrong", id: request.id, why: errorMessage(error) });
   }
   if (request.call === "close") port?.close();
 }

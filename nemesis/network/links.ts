@@ -37,7 +37,7 @@ export async function openLinks(options: LinksOptions): Promise<Links> {
   return links;
 }
 
-type SuccessReply = Extract<WorkerReply, { readonly is: "done" | "messages" }>;
+type SuccessReply = Extract<WorkerReply, { readonly kind: "done" | "messages" }>;
 
 interface PendingRequest {
   readonly resolve: (reply: SuccessReply) => void;
@@ -64,10 +64,10 @@ class WorkerLinks extends LinkEffects implements Links {
     this.#messagesMax = messageLog?.messagesMax ?? MESSAGES_MAX;
     this.opened = new Promise<void>((resolve, reject) => {
       worker.on("message", (reply: WorkerReply) => {
-        if (reply.is === "open") {
+        if (reply.kind === "open") {
           this.#addresses = reply.addresses;
           resolve();
-        } else if (reply.is === "failed") reject(new Error(reply.why));
+        } else if (reply.kind === "failed") reject(new Error(reply.why));
         else this.#settle(reply);
       });
       worker.once("error", (error) =>
@@ -105,13 +105,13 @@ class WorkerLinks extends LinkEffects implements Links {
 
   async counters(): Promise<readonly LinkCounters[]> {
     const [local, remote] = await Promise.all([this.#relay.counters(), this.#request({ call: "counters" })]);
-    return remote.is === "done" ? remote.counters.map((link, i) => addCounters(link, local[i])) : [];
+    return remote.kind === "done" ? remote.counters.map((link, i) => addCounters(link, local[i])) : [];
   }
 
   async messages(sinceMs = 0): Promise<readonly LinkMessage[]> {
     const [local, remote] = await Promise.all([
       this.#relay.messages(sinceMs),
-      this.#request({ call: "messages", sinceMs }).then((reply) => (reply.is === "messages" ? reply.messages : [])),
+      this.#request({ call: "messages", sinceMs }).then((reply) => (reply.kind === "messages" ? reply.messages : [])),
     ]);
     return [
       ...remote.map((message) => ({ ...message, connection: 2 * message.connection })),
@@ -145,10 +145,10 @@ class WorkerLinks extends LinkEffects implements Links {
     });
   }
 
-  #settle(reply: Extract<WorkerReply, { readonly is: "done" | "messages" | "wrong" }>): void {
+  #settle(reply: Extract<WorkerReply, { readonly kind: "done" | "messages" | "wrong" }>): void {
     const open = this.#pending.get(reply.id);
     this.#pending.delete(reply.id);
-    if (reply.is === "wrong") open?.reject(new Error(reply.why));
+    if (reply.kind === "wrong") open?.reject(new Error(reply.why));
     else open?.resolve(reply);
   }
 

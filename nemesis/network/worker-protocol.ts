@@ -23,8 +23,8 @@ export interface LinkAddress {
 
 export type WorkerReply =
   /** The first message: the listeners are open, or could not be opened. */
-  | { readonly is: "open"; readonly addresses: readonly LinkAddress[] }
-  | { readonly is: "failed"; readonly why: string }
-  | { readonly is: "done"; readonly id: number; readonly counters: readonly LinkCounters[] }
-  | { readonly is: "messages"; readonly id: number; readonly messages: readonly LinkMessage[] }
-  | { readonly is: "wrong"; readonly id: number; readonly why: string };
+  | { readonly kind: "open"; readonly addresses: readonly LinkAddress[] }
+  | { readonly kind: "failed"; readonly why: string }
+  | { readonly kind: "done"; readonly id: number; readonly counters: readonly LinkCounters[] }
+  | { readonly kind: "messages"; readonly id: number; readonly messages: readonly LinkMessage[] }
+  | { readonly kind: "wrong"; readonly id: number; readonly why: string };

@@ -244,10 +244,10 @@ function parseParts(text: string, fields: Fields): object {
   );
 }
 
-type Variants = { readonly [is: string]: Fields };
-type Variant<V extends Variants> = { [is in keyof V]: Merged<{ readonly is: is } & Values<V[is]>> }[keyof V];
+type Variants = { readonly [kind: string]: Fields };
+type Variant<V extends Variants> = { [kind in keyof V]: Merged<{ readonly kind: kind } & Values<V[kind]>> }[keyof V];
 
-/** An object with one of several sets of fields; `is` names the variant. Scripts write `full` or `slow=fsync/50ms`. */
+/** An object with one of several sets of fields; `kind` names the variant. Scripts write `full` or `slow=fsync/50ms`. */
 export function variants<const V extends Variants>(
   fields: V,
   drawn: Drawn<readonly (keyof V & string)[]> & { readonly label: string },
@@ -255,24 +255,24 @@ export function variants<const V extends Variants>(
   const names = Object.keys(fields);
   return {
     read: (json, at, reader) => {
-      if (!isObject(json)) return reader.reject(at, json, `{ is: ${names.join(" | ")}, ... }`);
-      const { is, ...rest } = json;
-      const variant = names.find((name) => name === is);
-      if (variant === undefined) return reader.reject(`${at}.is`, is, `one of ${names.join(", ")}`);
+      if (!isObject(json)) return reader.reject(at, json, `{ kind: ${names.join(" | ")}, ... }`);
+      const { kind, ...rest } = json;
+      const variant = names.find((name) => name === kind);
+      if (variant === undefined) return reader.reject(`${at}.kind`, kind, `one of ${names.join(", ")}`);
       const values = readFields(fields[variant] ?? {}, rest, at, reader);
       // `variant` is one of the names, and the values are those of its fields.
-      return values === null ? null : ({ is: variant, ...values } as Variant<V>);
+      return values === null ? null : ({ kind: variant, ...values } as Variant<V>);
     },
     words: Object.fromEntries(
-      Object.entries(fields).map(([is, parts]) => [is, (text: string) => ({ is, ...parseParts(text, parts) })]),
+      Object.entries(fields).map(([kind, parts]) => [kind, (text: string) => ({ kind, ...parseParts(text, parts) })]),
     ),
     params: {
       [drawn.param]: { among: names },
       ...Object.assign({}, ...Object.values(fields).map(listParams)),
     },
     draw: (draws) => {
-      const is: string = pickOne(rangeOf(draws, drawn), draws.pick(drawn.label));
-      return { is, ...drawFields(fields[is] ?? {}, draws) } as Variant<V>; // as above
+      const kind: string = pickOne(rangeOf(draws, drawn), draws.pick(drawn.label));
+      return { kind, ...drawFields(fields[kind] ?? {}, draws) } as Variant<V>; // as above
     },
   };
 }

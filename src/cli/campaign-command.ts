@@ -175,7 +175,7 @@ async function run(
       out,
       header: {
         format: 2,
-        is: "shard",
+        kind: "shard",
         version,
         program: readProgramState(databases, file),
         startedAt: startedAt.toISOString(),

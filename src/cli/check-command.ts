@@ -162,8 +162,8 @@ async function checkWhileReading(path: string, flags: CheckFlags): Promise<Check
     if (NOT_STREAMED.some((flag) => flags[flag] !== undefined) || statSync(path).size < STREAM_FROM_BYTES) return null;
   }
   const found = await checkStream(path);
-  if (found.is === "problems") throw refusal(path, found.read);
-  if (found.is === "declined") {
+  if (found.kind === "problems") throw refusal(path, found.read);
+  if (found.kind === "declined") {
     process.stderr.write(`cannot be checked while it is read (${found.because}); loading the whole file\n`);
     return null;
   }

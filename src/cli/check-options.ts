@@ -83,7 +83,7 @@ function initialOf(text: string | undefined, problems: string[]): Initial | null
   try {
     const value = JSON.parse(readFileSync(text, "utf8")) as Json;
     if (value !== null && typeof value === "object" && !Array.isArray(value)) {
-      return { is: "by key", values: value as { readonly [key: string]: Json } };
+      return { kind: "by key", values: value as { readonly [key: string]: Json } };
     }
   } catch {
     // Reported below.

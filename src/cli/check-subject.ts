@@ -117,7 +117,7 @@ function modelProblems(models: readonly string[], name: Name): readonly string[]
   if (name !== "register" && name !== "unique-register") {
     return [`--expect ${models.join(",")}: requires registers, list-append or rw-register, not ${name}`];
   }
-  const unknown = models.filter((model) => parseConsistencyName(model).is === "problem");
+  const unknown = models.filter((model) => parseConsistencyName(model).kind === "problem");
   return unknown.length === 0
     ? []
     : [

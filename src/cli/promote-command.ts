@@ -34,7 +34,7 @@ async function promote(address: string, flags: Flags): Promise<void> {
   const timeoutMs = parseValue("--timeout", flags.timeout, duration({ min: 1, max: 600_000 }, "ms"), problems);
   if (target === null || problems.length > 0) throw new UsageError("cannot promote this node:", problems);
   const opened = await ReplicaConnection.open(target, timeoutMs);
-  if (opened.is === "unreachable")
+  if (opened.kind === "unreachable")
     return printResult(flags, EXIT.unknown, `${address}: ${opened.why}`, { error: opened.why });
   const answer = await opened.connection.request({ op: "promote" }, timeoutMs);
   opened.connection.close();

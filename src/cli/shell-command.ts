@@ -101,7 +101,7 @@ async function runInteractively(session: ShellSession, names: readonly string[],
   for await (const line of lines) {
     if (line.trim() !== "") history.push(line.trim());
     const parsed = parseCommand(line, names);
-    if (parsed.ok && parsed.command.is === "quit") break;
+    if (parsed.ok && parsed.command.kind === "quit") break;
     print(parsed.ok ? await session.do(parsed.command) : [parsed.problem]);
     prompt();
   }
@@ -118,7 +118,7 @@ async function runScript(session: ShellSession, names: readonly string[]): Promi
     number++;
     const parsed = parseCommand(line, names);
     if (!parsed.ok) throw new UsageError(`line ${number}: ${JSON.stringify(line.trim())}`, [parsed.problem]);
-    if (parsed.command.is === "quit") break;
+    if (parsed.command.kind === "quit") break;
     print(await session.do(parsed.command));
   }
   return EXIT.valid;

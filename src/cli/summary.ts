@@ -111,10 +111,10 @@ function formatTransaction(
 }
 
 function drawPicture(picture: Picture, columns: number): readonly string[] {
-  if (picture.is === "replicas") return [];
-  if (picture.is === "log")
+  if (picture.kind === "replicas") return [];
+  if (picture.kind === "log")
     return picture.lines.slice(-PICTURE_LINES_MAX).map((line) => truncate(`  ${escapeInvisible(line)}`, columns));
-  if (picture.is === "transactions") {
+  if (picture.kind === "transactions") {
     const lines = picture.transactions.map((txn) => formatTransaction(txn, picture.edges, columns));
     const hidden = lines.length - PICTURE_LINES_MAX + 1;
     return hidden <= 1
@@ -122,7 +122,7 @@ function drawPicture(picture: Picture, columns: number): readonly string[] {
       : [...lines.slice(0, PICTURE_LINES_MAX - 1), `  ${hidden} more transactions: see the report`];
   }
   const operations =
-    picture.is === "intervals"
+    picture.kind === "intervals"
       ? picture.operations
       : [picture.source, picture.write, picture.read].filter((op) => op !== null);
   if (operations.length === 0) return [];

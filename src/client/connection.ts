@@ -40,7 +40,7 @@ export interface Channel {
 }
 
 export type DialResult =
-  { readonly is: "open"; readonly connection: Channel } | { readonly is: "unreachable"; readonly why: string };
+  { readonly kind: "open"; readonly connection: Channel } | { readonly kind: "unreachable"; readonly why: string };
 
 /**
  * Opens a channel to the named node. Resolves with the reason when the node does not answer in time. `from`: the node from
@@ -76,9 +76,9 @@ export class ReplicaConnection implements Channel {
   static async over(stream: Duplex, timeoutMs: number): Promise<DialResult> {
     const connection = new ReplicaConnection(stream);
     const hello = await connection.request({ op: "health" }, timeoutMs);
-    if (hello.ok === true) return { is: "open", connection };
+    if (hello.ok === true) return { kind: "open", connection };
     connection.close();
-    return { is: "unreachable", why: hello.message };
+    return { kind: "unreachable", why: hello.message };
   }
 
   get usable(): boolean {

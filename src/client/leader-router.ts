@@ -80,7 +80,7 @@ export class LeaderRouter {
     let connection = this.#connections.get(node);
     if (connection?.usable !== true) {
       const opened = await this.#options.dial(node, timeoutMs);
-      if (opened.is === "unreachable") return { ok: null, error: "unreachable", message: opened.why };
+      if (opened.kind === "unreachable") return { ok: null, error: "unreachable", message: opened.why };
       connection = opened.connection;
       this.#connections.set(node, connection);
     }

@@ -70,7 +70,7 @@ export class RegisterClient implements Client {
   async #connectAndSend(node: string, op: Invocation, operation?: number): Promise<Completion> {
     const { dial, timeoutMs } = this.#options;
     const opened = await dial(node, timeoutMs);
-    if (opened.is === "unreachable") {
+    if (opened.kind === "unreachable") {
       return {
         type: completionTypeOf("unreachable", op.f),
         value: op.value,

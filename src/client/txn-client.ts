@@ -51,7 +51,7 @@ export class TxnClient implements Client {
     let connection = this.#connections.get(node);
     if (connection?.usable !== true) {
       const opened = await dial(node, timeoutMs);
-      if (opened.is === "unreachable") return failed("unreachable", opened.why);
+      if (opened.kind === "unreachable") return failed("unreachable", opened.why);
       connection = opened.connection;
       this.#connections.set(node, connection);
     }

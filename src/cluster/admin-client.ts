@@ -16,7 +16,7 @@ export function createAdminClient(listNodes: () => readonly RunningNode[]): Admi
       const address = listNodes().find(({ name }) => name === node);
       if (address === undefined) return null;
       const opened = await ReplicaConnection.open(address, Math.min(timeoutMs, CONNECT_TIMEOUT_MS));
-      if (opened.is === "unreachable") return null;
+      if (opened.kind === "unreachable") return null;
       const answer = await opened.connection.request(request, timeoutMs);
       opened.connection.close();
       return answer.ok === null ? null : answer;

@@ -133,7 +133,7 @@ function createFileFaults(options: ExternalHardwareOptions, dataDisk: DataDisk |
   return {
     damages: dataDisk === null ? FILE_DAMAGES : [...FILE_DAMAGES, "lose-unsynced"],
     damage: async (damage) => {
-      if (damage.is === "lose-unsynced" && dataDisk !== null)
+      if (damage.kind === "lose-unsynced" && dataDisk !== null)
         return { description: await dataDisk.cutPower(), restore: () => Promise.resolve() };
       damages += 1;
       const pick = createDraw(seed + spec.index, damages, "damage");

@@ -65,7 +65,7 @@ export function createReferenceProgram(options: ReferenceProgramOptions): NodePr
     readyTimeoutMs: 15_000,
     async isReady({ clientAddress }, timeoutMs) {
       const opened = await ReplicaConnection.open(clientAddress, timeoutMs);
-      if (opened.is !== "open") return false;
+      if (opened.kind !== "open") return false;
       opened.connection.close();
       return true;
     },
@@ -102,7 +102,7 @@ async function findElectedLeader(nodes: readonly (Address & { readonly name: str
 /** The term in which this node leads; null: it is not a leader, or does not answer. */
 async function fetchLeaderTerm(node: Address): Promise<number | null> {
   const opened = await ReplicaConnection.open(node, REQUEST_TIMEOUT_MS);
-  if (opened.is === "unreachable") return null;
+  if (opened.kind === "unreachable") return null;
   const answer = await opened.connection.request({ op: "health" }, REQUEST_TIMEOUT_MS);
   opened.connection.close();
   return answer.ok === true ? leaderTerm(answer.value) : null;

@@ -89,14 +89,14 @@ export class SimulatedCluster implements TestCluster {
     const channels = this.#channels.get(node) ?? new Set();
     this.#channels.set(node, channels.add(channel));
     const hello = await channel.request({ op: "health" }, timeoutMs);
-    if (hello.ok === true) return { is: "open", connection: channel };
+    if (hello.ok === true) return { kind: "open", connection: channel };
     channel.close();
-    return { is: "unreachable", why: hello.message };
+    return { kind: "unreachable", why: hello.message };
   };
 
   async isResponding(node: string, timeoutMs: number): Promise<boolean> {
     const opened = await this.dial(node, timeoutMs);
-    if (opened.is !== "open") return false;
+    if (opened.kind !== "open") return false;
     opened.connection.close();
     return true;
   }

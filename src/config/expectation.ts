@@ -31,7 +31,7 @@ export const METRICS = {
 type Metric = keyof typeof METRICS;
 
 export interface Limit {
-  readonly is: "limit";
+  readonly kind: "limit";
   readonly text: string;
   readonly metric: Metric;
   /** Restricts the limit to operations of this kind; null: all operations. */
@@ -43,7 +43,7 @@ export interface Limit {
 }
 
 interface ClaimExpectation {
-  readonly is: "claim";
+  readonly kind: "claim";
   readonly text: string;
   readonly claim: ClaimName;
   /** With the claim "consistency": the model or isolation level that is required, such as "causal". */
@@ -61,14 +61,14 @@ const LIMIT_EXAMPLES =
   'such as "linearizable", "converges within 5s", "stale reads < 1 %", "p99 < 50ms during partition", "p95 of reads < 20 ms", "availability > 99 % during faults", "throughput > 200/s", "outage < 2s", "lost writes = 0"';
 
 /** Returns the expectation, or what is wrong with the text. */
-export function parseExpectation(text: string): Expectation | { readonly is: "problem"; readonly problem: string } {
+export function parseExpectation(text: string): Expectation | { readonly kind: "problem"; readonly problem: string } {
   const words = text.trim().replace(/\s+/g, " ");
   const claim = CLAIM_NAMES.find((one) => one === words);
-  if (claim !== undefined) return { is: "claim", text: words, claim };
-  if (parseConsistencyName(words).is !== "problem" || levelNamed(words).is !== "unknown") {
-    return { is: "claim", text: words, claim: "consistency", model: words };
+  if (claim !== undefined) return { kind: "claim", text: words, claim };
+  if (parseConsistencyName(words).kind !== "problem" || levelNamed(words).kind !== "unknown") {
+    return { kind: "claim", text: words, claim: "consistency", model: words };
   }
-  const problem = (why: string) => ({ is: "problem" as const, problem: `${JSON.stringify(text)}: ${why}` });
+  const problem = (why: string) => ({ kind: "problem" as const, problem: `${JSON.stringify(text)}: ${why}` });
   const within = /^converges within (.+)$/.exec(words);
   const normalized = within === null ? words : `converges within <= ${within[1]}`;
   const match =
@@ -99,7 +99,7 @@ export function parseExpectation(text: string): Expectation | { readonly is: "pr
     return problem(`"${name}" is measured over all operations and cannot be limited to one kind`);
   const f = operation === undefined ? null : operation.replace(/s$/, "");
   return {
-    is: "limit",
+    kind: "limit",
     text: words,
     metric,
     f: f === "ca" ? "cas" : f,
@@ -121,18 +121,18 @@ export interface Expected {
 export function readExpected(text: string, hasLevels: boolean, problems: string[]): Expected {
   const found = text.split(",").flatMap((part) => {
     const one = parseExpectation(part);
-    if (one.is !== "problem") return one;
+    if (one.kind !== "problem") return one;
     problems.push(`--expect ${one.problem}`);
     return [];
   });
   const claims = found.flatMap((one): ClaimName | [] => {
-    if (one.is === "limit") return one.metric === "converges within" ? "converges" : [];
+    if (one.kind === "limit") return one.metric === "converges within" ? "converges" : [];
     return hasLevels && one.model !== undefined ? "isolation" : one.claim;
   });
   return {
     claims: [...new Set(claims)],
-    models: found.flatMap((one) => (one.is === "claim" ? (one.model ?? []) : [])),
-    limits: found.flatMap((one) => (one.is === "limit" ? one.text : [])),
+    models: found.flatMap((one) => (one.kind === "claim" ? (one.model ?? []) : [])),
+    limits: found.flatMap((one) => (one.kind === "limit" ? one.text : [])),
   };
 }
 
@@ -169,6 +169,6 @@ const parseFaultKind = (name: string): string | null =>
 export function findConvergenceLimit(limits: readonly string[]): number | null {
   const bounds = limits
     .map(parseExpectation)
-    .flatMap((one) => (one.is === "limit" && one.metric === "converges within" ? one.bound : []));
+    .flatMap((one) => (one.kind === "limit" && one.metric === "converges within" ? one.bound : []));
   return bounds.length === 0 ? null : Math.max(...bounds);
 }

@@ -143,11 +143,11 @@ const workloadFields = (options: WorkloadDefinition["options"]): { readonly [nam
   );
 
 function optionValue(option: WorkloadOption): z.ZodType {
-  if (option.is === "integer") return z.int().min(option.min).max(option.max);
-  if (option.is === "number") return z.number().min(option.min).max(option.max);
-  if (option.is === "choice") return z.enum(option.among);
-  if (option.is === "switch") return z.boolean();
-  if (option.is === "shares")
+  if (option.kind === "integer") return z.int().min(option.min).max(option.max);
+  if (option.kind === "number") return z.number().min(option.min).max(option.max);
+  if (option.kind === "choice") return z.enum(option.among);
+  if (option.kind === "switch") return z.boolean();
+  if (option.kind === "shares")
     return z.strictObject(Object.fromEntries(option.of.map((name) => [name, z.number().min(0)])));
   return z.array(z.string().refine((name) => option.findProblems([name]).length === 0, "unknown consistency model"));
 }
@@ -240,7 +240,7 @@ const runConfig = z
     claims: z.array(z.enum(CLAIM_NAMES)).readonly(),
     convergesIfReadable: z.literal(true).exactOptional(),
     limits: z
-      .array(text.refine((one) => parseExpectation(one).is === "limit", "not a limit"))
+      .array(text.refine((one) => parseExpectation(one).kind === "limit", "not a limit"))
       .readonly()
       .exactOptional(),
     checkers: z.array(text).readonly().exactOptional(),

@@ -107,7 +107,7 @@ export function readWorkloadFlags(flags: WorkloadFlags, problems: string[]): Wor
   const fields = Object.entries<WorkloadOption>(definition.options).flatMap(([field, option]) => {
     const otherwise = typeof option.default === "function" ? option.default(context) : option.default;
     const value = (option.isFixed === true ? undefined : given[field]) ?? otherwise;
-    if (typeof value !== "string" || option.is === "switch") return value === undefined ? [] : [[field, value]];
+    if (typeof value !== "string" || option.kind === "switch") return value === undefined ? [] : [[field, value]];
     return [[field, parseOption(`--${toKebabCase(field)}`, value, option, problems)]];
   });
   // Each option has the type of its field.
@@ -121,8 +121,8 @@ const formatFlag = (flag: string, value: string | boolean): string =>
   `--${value === false ? "no-" : ""}${toKebabCase(flag)}${typeof value === "boolean" ? "" : ` ${value}`}`;
 
 function parseOption(flag: string, text: string, option: WorkloadOption, problems: string[]): unknown {
-  if (option.is === "shares") return parseShares(flag, text, option.of, problems);
-  if (option.is !== "models") return parseValue(flag, text, toOptionType(option), problems);
+  if (option.kind === "shares") return parseShares(flag, text, option.of, problems);
+  if (option.kind !== "models") return parseValue(flag, text, toOptionType(option), problems);
   const models = text.split(",").map((model) => model.trim());
   for (const problem of option.findProblems(models)) problems.push(`--expect: ${problem}`);
   return models;
@@ -130,17 +130,17 @@ function parseOption(flag: string, text: string, option: WorkloadOption, problem
 
 /** Workloads are pure code without packages, so they describe their options as plain data. */
 function toOptionType(option: WorkloadOption): OptionType {
-  if (option.is === "integer") return integer(option);
-  if (option.is === "number") return decimal(option);
-  if (option.is === "choice") return choice(option.among);
-  return option.is === "switch" ? SWITCH : { ...LIST, placeholder: `<${option.is}>` };
+  if (option.kind === "integer") return integer(option);
+  if (option.kind === "number") return decimal(option);
+  if (option.kind === "choice") return choice(option.among);
+  return option.kind === "switch" ? SWITCH : { ...LIST, placeholder: `<${option.kind}>` };
 }
 
 /** The options of all workloads. The help names the workloads if it is not the same for all of them. */
 export const WORKLOAD_OPTIONS: OptionSpecs = Object.fromEntries(
   [...WORKLOAD_FLAGS].flatMap(([name, workloads]) => {
     const [first] = workloads.values();
-    if (first === undefined || first.is === "models") return [];
+    if (first === undefined || first.kind === "models") return [];
     const texts = new Map<string, WorkloadName[]>();
     for (const [workload, option] of workloads)
       addTo(
@@ -151,7 +151,7 @@ export const WORKLOAD_OPTIONS: OptionSpecs = Object.fromEntries(
     const help = [...texts]
       .map(([text, names]) => (texts.size === 1 ? text : `${names.join(", ")}: ${text}`))
       .join("; ");
-    return [[name, { type: toOptionType(first), help, no: first.is === "switch" ? first.no : undefined }]];
+    return [[name, { type: toOptionType(first), help, no: first.kind === "switch" ? first.no : undefined }]];
   }),
 );
 
@@ -180,7 +180,7 @@ export function isPromised(workload: WorkloadConfig, isolation: string): boolean
     return true;
   const required = levelNamed(definitionOf(workload)?.requiredIsolation ?? "snapshot-isolation");
   const promised = levelNamed(isolation);
-  return promised.is === "level" && required.is === "level" && implies(promised.level, required.level);
+  return promised.kind === "level" && required.kind === "level" && implies(promised.level, required.level);
 }
 
 /**

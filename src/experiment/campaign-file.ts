@@ -24,7 +24,7 @@ const countSchema = z.int().nonnegative();
 
 const headerSchema = z.object({
   format: z.literal(2),
-  is: z.literal("shard"),
+  kind: z.literal("shard"),
   version: z.string(),
   program: programStateSchema,
   startedAt: z.string(),
@@ -59,7 +59,7 @@ export type CampaignFailure = Readonly<z.output<typeof failureSchema>>;
 
 /** Consecutive seeds of one shard, run with one test. */
 const blockSchema = z.object({
-  is: z.literal("block"),
+  kind: z.literal("block"),
   /** Index in the header. */
   test: countSchema,
   /** Number of the first seed within the shard. */
@@ -95,7 +95,7 @@ export type KnownFailure = Readonly<z.output<typeof knownFailureSchema>>;
 
 /** `status`: of the repeated run; unknown also if it could not be run. */
 const recheckSchema = knownFailureSchema.extend({
-  is: z.literal("known"),
+  kind: z.literal("known"),
   status: z.enum(["valid", "invalid", "unknown"]),
 });
 export type RecheckedFailure = Readonly<z.output<typeof recheckSchema>>;
@@ -110,11 +110,11 @@ const budgetSchema = z.object({
 export type CampaignBudget = Readonly<z.output<typeof budgetSchema>>;
 
 /** Written whenever a shard starts or continues. `unknownMax`: the share of the runs of a test that may prove nothing. */
-const beginSchema = z.object({ is: z.literal("begin"), budget: budgetSchema, unknownMax: z.number().min(0).max(1) });
+const beginSchema = z.object({ kind: z.literal("begin"), budget: budgetSchema, unknownMax: z.number().min(0).max(1) });
 /** The budget is used up, and the program is still the same. */
-const endSchema = z.object({ is: z.literal("end") });
+const endSchema = z.object({ kind: z.literal("end") });
 
-const lineSchema = z.discriminatedUnion("is", [headerSchema, beginSchema, blockSchema, recheckSchema, endSchema]);
+const lineSchema = z.discriminatedUnion("kind", [headerSchema, beginSchema, blockSchema, recheckSchema, endSchema]);
 type Line = z.output<typeof lineSchema>;
 
 export interface ShardFile {
@@ -123,7 +123,7 @@ export interface ShardFile {
   readonly blocks: readonly CampaignBlock[];
   readonly known: readonly RecheckedFailure[];
   /** What the shard was last asked to do; null: it never began. */
-  readonly goal: Omit<z.output<typeof beginSchema>, "is"> | null;
+  readonly goal: Omit<z.output<typeof beginSchema>, "kind"> | null;
   readonly isFinished: boolean;
   /** Numbers of the lines that are not as they were written, or follow a lost one. */
   readonly damaged: readonly number[];
@@ -163,14 +163,14 @@ export function readShardFile(file: string): ShardFile | { readonly problem: str
     sum === checksum(split[i - 1]?.sum ?? "", json) ? lineSchema.safeParse(parseJson(json)).data : undefined,
   );
   const [header] = lines;
-  if (header?.is !== "shard") return { problem: `${file}: no valid header of a campaign` };
+  if (header?.kind !== "shard") return { problem: `${file}: no valid header of a campaign` };
   return {
     file,
     header,
-    blocks: lines.filter((line) => line?.is === "block"),
-    known: lines.filter((line) => line?.is === "known"),
-    goal: lines.findLast((line) => line?.is === "begin") ?? null,
-    isFinished: !isTorn && lines.at(-1)?.is === "end",
+    blocks: lines.filter((line) => line?.kind === "block"),
+    known: lines.filter((line) => line?.kind === "known"),
+    goal: lines.findLast((line) => line?.kind === "begin") ?? null,
+    isFinished: !isTorn && lines.at(-1)?.kind === "end",
     damaged: lines.flatMap((line, i) => (line === undefined ? [i + 1] : [])),
   };
 }

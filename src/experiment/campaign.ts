@@ -70,13 +70,13 @@ export async function runShard(
   }
   const append = openShardFile(file);
   if (earlier === null) append(complete);
-  append({ is: "begin", budget, unknownMax });
+  append({ kind: "begin", budget, unknownMax });
   const isFinished = await withRunner({ label: file, jobs, signal }, async (run) => {
     const shard = new ShardRun(options, { file, append, run }, earlier?.blocks ?? []);
     await shard.recheck(earlier?.known.filter(({ status }) => status !== "unknown") ?? []);
     return shard.run();
   });
-  if (isFinished && findChangeSince(header.program) === null) append({ is: "end" });
+  if (isFinished && findChangeSince(header.program) === null) append({ kind: "end" });
   return { file };
 }
 
@@ -155,7 +155,7 @@ class ShardRun {
       const ended = await this.#runOnce(test, failure.seed);
       if (ended === null) return;
       this.#removeFolder(ended);
-      this.#append({ is: "known", ...failure, status: ended.result?.status ?? "unknown" });
+      this.#append({ kind: "known", ...failure, status: ended.result?.status ?? "unknown" });
     }
   }
 
@@ -216,7 +216,7 @@ class ShardRun {
     progress.done += finished.length;
     progress.tookMs += tookMs;
     return {
-      is: "block",
+      kind: "block",
       test: this.#progress.indexOf(progress),
       first,
       tookMs,
@@ -224,7 +224,10 @@ class ShardRun {
     };
   }
 
-  #summarize(progress: TestProgress, ended: readonly Ended[]): Omit<CampaignBlock, "is" | "test" | "first" | "tookMs"> {
+  #summarize(
+    progress: TestProgress,
+    ended: readonly Ended[],
+  ): Omit<CampaignBlock, "kind" | "test" | "first" | "tookMs"> {
     const { header } = this.#options;
     const first = progress.done - ended.length;
     const outcomes = ended.flatMap(({ result }) => result ?? []);

@@ -10,10 +10,10 @@ const STOP_TIMEOUT_MS = 15_000;
 const ERROR_MAX = 300;
 
 export type RealRun<Result> =
-  | { readonly is: "done"; readonly result: Result; readonly dir: string }
-  | { readonly is: "failed"; readonly error: string }
+  | { readonly kind: "done"; readonly result: Result; readonly dir: string }
+  | { readonly kind: "failed"; readonly error: string }
   /** Interrupted. Nothing is left of the run. */
-  | { readonly is: "stopped" };
+  | { readonly kind: "stopped" };
 
 export class RealRuns {
   readonly #program: string;
@@ -33,7 +33,7 @@ export class RealRuns {
     args: readonly string[],
     evaluation: Name,
   ): Promise<RealRun<EvaluationResult<Name>>> {
-    if (this.#isStopped) return { is: "stopped" };
+    if (this.#isStopped) return { kind: "stopped" };
     // In its own process group, so that Ctrl-C reaches only this process, which forwards it once.
     const child = execa(process.execPath, [this.#program, ...args, "--json"], {
       stdin: "ignore",
@@ -56,16 +56,16 @@ export class RealRuns {
     const dir = parseRunDirectory(stdout);
     if (this.#isStopped) {
       if (dir !== null) rmSync(dir, { recursive: true, force: true });
-      return { is: "stopped" };
+      return { kind: "stopped" };
     }
     if (dir === null) {
       const text = stderr.trim().split("\n").slice(0, 3).join(" ").slice(0, ERROR_MAX);
-      return { is: "failed", error: `${text} (exit code ${exitCode ?? "none"})`.trim() };
+      return { kind: "failed", error: `${text} (exit code ${exitCode ?? "none"})`.trim() };
     }
     const evaluated = await evaluateDirectory(dir, evaluation);
     return "problem" in evaluated
-      ? { is: "failed", error: evaluated.problem }
-      : { is: "done", result: evaluated.result, dir };
+      ? { kind: "failed", error: evaluated.problem }
+      : { kind: "done", result: evaluated.result, dir };
   }
 
   /** Interrupts the runs in progress. Further runs do not start. */

@@ -57,9 +57,9 @@ export async function withRunner<T>(
             evaluation,
           )
         : await (started.pool ??= new SimulationPool(jobs, label)).simulate({ ...request, evaluation });
-    if (ended.is === "stopped") return null;
+    if (ended.kind === "stopped") return null;
     const costMs = "cpuMs" in ended ? ended.cpuMs : performance.now() - began;
-    if (ended.is === "failed") return { result: null, error: ended.error, dir: null, costMs };
+    if (ended.kind === "failed") return { result: null, error: ended.error, dir: null, costMs };
     return { result: ended.result, error: null, dir: "dir" in ended ? ended.dir : null, costMs };
   };
   signal.addEventListener("abort", stop, { once: true });

@@ -11,9 +11,9 @@ import { packageFile } from "../../nemesis/host/package-file.js";
 
 /** `stopped`: the pool was closed before the run had finished. */
 export type Simulated<Result> =
-  | { readonly is: "done"; readonly result: Result; readonly cpuMs: number }
-  | { readonly is: "failed"; readonly error: string }
-  | { readonly is: "stopped" };
+  | { readonly kind: "done"; readonly result: Result; readonly cpuMs: number }
+  | { readonly kind: "failed"; readonly error: string }
+  | { readonly kind: "stopped" };
 
 interface WaitingJob {
   readonly job: SimulationJob;
@@ -62,7 +62,7 @@ export class SimulationPool {
       const waiting = this.#queue.shift();
       if (waiting === undefined) return;
       if (this.#isClosed) {
-        waiting.resolve({ is: "stopped" });
+        waiting.resolve({ kind: "stopped" });
         continue;
       }
       const worker = this.#idle.pop() ?? this.#start();
@@ -111,7 +111,7 @@ export class SimulationPool {
     const lost = this.#busy.get(worker);
     this.#busy.delete(worker);
     if (this.#idle.includes(worker)) this.#idle.splice(this.#idle.indexOf(worker), 1);
-    lost?.resolve(this.#isClosed ? { is: "stopped" } : { is: "failed", error });
+    lost?.resolve(this.#isClosed ? { kind: "stopped" } : { kind: "failed", error });
     this.#assign();
   }
 }

@@ -15,8 +15,8 @@ export interface SimulationJob {
 
 export type SimulationReply =
   /** `cpuMs`: processor time of the run, its checks and its evaluation. */
-  | { readonly is: "done"; readonly result: unknown; readonly cpuMs: number }
-  | { readonly is: "failed"; readonly error: string };
+  | { readonly kind: "done"; readonly result: unknown; readonly cpuMs: number }
+  | { readonly kind: "failed"; readonly error: string };
 
 process.on("message", (job: SimulationJob) => {
   void simulate(job).then((reply) => process.send?.(reply));
@@ -31,8 +31,8 @@ async function simulate({ test, schedule, allowVacuous, evaluation }: Simulation
     const { history, verdict } = await simulateRun(test, schedule, { allowVacuous, informational: checkers });
     const result = evaluate({ config: test, history, verdict });
     const { user, system } = process.cpuUsage(before);
-    return { is: "done", result, cpuMs: (user + system) / 1000 };
+    return { kind: "done", result, cpuMs: (user + system) / 1000 };
   } catch (error) {
-    return { is: "failed", error: errorMessage(error) };
+    return { kind: "failed", error: errorMessage(error) };
   }
 }

@@ -49,13 +49,13 @@ export function createFaultyDisk(hardwareFile: string, seed: number): Disk {
     },
     write(fd, bytes, at) {
       const fault = faultFor("write");
-      if (fault?.is === "slow") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, fault.delayMs);
-      else if (fault !== null) throw systemError(CODES[fault.is], "write");
+      if (fault?.kind === "slow") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, fault.delayMs);
+      else if (fault !== null) throw systemError(CODES[fault.kind], "write");
       return SYSTEM_DISK.write(fd, bytes, at);
     },
     sync(fd, takePlace, done) {
       const fault = faultFor("fsync");
-      if (fault !== null && fault.is !== "slow") {
+      if (fault !== null && fault.kind !== "slow") {
         setImmediate(() => done(systemError("EIO", "fdatasync")));
         return;
       }
@@ -73,8 +73,8 @@ export function createFaultyDisk(hardwareFile: string, seed: number): Disk {
 const CODES = { full: "ENOSPC", "read-only": "EROFS", errors: "EIO" } as const;
 
 function affectsCall(fault: EmulatedDiskFault, on: "read" | "write" | "fsync", draw: () => number): boolean {
-  if (fault.is === "slow") return fault.on === on;
-  if (fault.is !== "errors") return on === "write";
+  if (fault.kind === "slow") return fault.on === on;
+  if (fault.kind !== "errors") return on === "write";
   return fault.on === on && draw() < (fault.probability ?? 1);
 }
 

@@ -1,7 +1,7 @@
 /**
  * Emulated clock and disk faults. The configuration names a file that describes them:
  *
- *     {"clock":{"offsetMs":-500,"rate":1,"sinceMs":1795250738058},"disk":{"is":"slow","on":"fsync","delayMs":40}}
+ *     {"clock":{"offsetMs":-500,"rate":1,"sinceMs":1795250738058},"disk":{"kind":"slow","on":"fsync","delayMs":40}}
  *
  * The node reads the file every 10 ms. If the file is missing or unreadable, there are no faults.
  */
@@ -18,9 +18,9 @@ export interface EmulatedClockSkew {
 }
 
 export type EmulatedDiskFault =
-  | { readonly is: "full" | "read-only" }
-  | { readonly is: "errors"; readonly on: "read" | "write" | "fsync"; readonly probability?: number }
-  | { readonly is: "slow"; readonly on: "write" | "fsync"; readonly delayMs: number };
+  | { readonly kind: "full" | "read-only" }
+  | { readonly kind: "errors"; readonly on: "read" | "write" | "fsync"; readonly probability?: number }
+  | { readonly kind: "slow"; readonly on: "write" | "fsync"; readonly delayMs: number };
 
 interface Hardware {
   readonly clock?: EmulatedClockSkew | null;

@@ -13,7 +13,7 @@ import type { Json, NodeName, NodeRequest, Reply, Request } from "./protocol/wir
 /** Node's timers have a resolution of 1 ms, so shorter injected delays are skipped. */
 const DELAY_MIN_MS = 0.5;
 
-type OutgoingEffect = Extract<Effect, { readonly is: "send" | "reply" }>;
+type OutgoingEffect = Extract<Effect, { readonly kind: "send" | "reply" }>;
 
 export interface ReplicaNodeOptions {
   readonly core: Core;
@@ -48,7 +48,7 @@ export class ReplicaNode {
   }
 
   start(): void {
-    this.#apply(this.#core.step({ is: "start", entries: this.#log.entries, ...now() }));
+    this.#apply(this.#core.step({ kind: "start", entries: this.#log.entries, ...now() }));
   }
 
   request(request: Request | NodeRequest, answer: (reply: Reply) => void): void {
@@ -68,23 +68,23 @@ export class ReplicaNode {
       return;
     }
     this.#pendingRequests.set(id, answer);
-    this.#apply(this.#core.step({ is: "request", id, request, ...now() }));
+    this.#apply(this.#core.step({ kind: "request", id, request, ...now() }));
   }
 
   message(from: NodeName, message: Json): void {
-    this.#apply(this.#core.step({ is: "message", from, message, ...now() }));
+    this.#apply(this.#core.step({ kind: "message", from, message, ...now() }));
   }
 
   connected(peer: NodeName): void {
-    this.#apply(this.#core.step({ is: "connected", peer, ...now() }));
+    this.#apply(this.#core.step({ kind: "connected", peer, ...now() }));
   }
 
   #apply(effects: readonly Effect[]): void {
     for (const effect of effects) {
-      switch (effect.is) {
+      switch (effect.kind) {
         case "persist":
         case "compact":
-          if (effect.is === "persist") this.#log.append(effect.entry);
+          if (effect.kind === "persist") this.#log.append(effect.entry);
           else this.#log.compact(effect.entries);
           if (!this.#dirty && !this.#syncing) setImmediate(() => this.#commit());
           this.#dirty = true;
@@ -135,7 +135,7 @@ export class ReplicaNode {
   }
 
   #emitNow(effect: OutgoingEffect): void {
-    if (effect.is === "reply") {
+    if (effect.kind === "reply") {
       const answer = this.#pendingRequests.get(effect.id);
       this.#pendingRequests.delete(effect.id);
       answer?.(effect.reply);
@@ -147,7 +147,7 @@ export class ReplicaNode {
     clearTimeout(this.#timers.get(name));
     this.#timers.set(
       name,
-      setTimeout(() => this.#apply(this.#core.step({ is: "timer", name, ...now() })), afterMs),
+      setTimeout(() => this.#apply(this.#core.step({ kind: "timer", name, ...now() })), afterMs),
     );
   }
 }

@@ -217,13 +217,13 @@ export const labelMessage = (
   const message = objectIn(text);
   if (message === null)
     return truncate(/^\{"(?:is|op)":"([\w-]{1,20})"/.exec(text)?.[1] ?? `${bytes} bytes`, LABEL_MAX);
-  const { op, ok, error, is } = message;
+  const { op, ok, error, kind } = message;
   if (typeof op === "string" && "id" in message) return truncate(`${op}${formatCarriedValue(message, key)}`, LABEL_MAX);
   // The reply to a write is null.
   if (ok === true)
     return truncate(of === null || of.f === "read" ? `ok${formatCarriedValue(message, null)}` : "ok", LABEL_MAX);
   if (ok === false) return truncate(typeof error === "string" ? error : "refused", LABEL_MAX);
-  if (typeof is === "string") return truncate(`${is}${formatCarriedValue(message, key)}`, LABEL_MAX);
+  if (typeof kind === "string") return truncate(`${kind}${formatCarriedValue(message, key)}`, LABEL_MAX);
   return `${bytes} bytes`;
 };
 

@@ -23,14 +23,14 @@ export const drawViolation = (
   faults: Payload["faults"],
   width: number,
 ): Html => {
-  if (picture.is === "log")
+  if (picture.kind === "log")
     return html`<pre class="log-end" tabindex="0">${picture.lines.join("\n") || "(no output)"}</pre>`;
   const drawn =
-    picture.is === "path"
+    picture.kind === "path"
       ? drawPath(picture, { violation, faults, width })
-      : picture.is === "intervals"
+      : picture.kind === "intervals"
         ? drawIntervals(picture.operations, violation, width)
-        : picture.is === "transactions"
+        : picture.kind === "transactions"
           ? drawTransactions(picture, width)
           : drawReplicas(picture, width);
   const alternative = `${sentenceText(violation.what)} ${sentenceText(violation.why)}`;
@@ -84,7 +84,7 @@ interface PathContext {
 }
 
 const drawPath = (
-  { source, write, read }: Extract<Picture, { readonly is: "path" }>,
+  { source, write, read }: Extract<Picture, { readonly kind: "path" }>,
   { violation, faults, width }: PathContext,
 ): Drawing => {
   const small = width < SMALL;
@@ -264,7 +264,7 @@ const spread = (events: readonly number[], from: number, to: number): ((event: n
 const TRANSACTIONS_MAX = 8;
 
 const drawTransactions = (
-  { transactions: all, edges }: Extract<Picture, { readonly is: "transactions" }>,
+  { transactions: all, edges }: Extract<Picture, { readonly kind: "transactions" }>,
   width: number,
 ): Drawing => {
   const small = width < SMALL;
@@ -387,7 +387,7 @@ const formatMicroOperation = (f: string, key: Json, value: Json, room: number): 
 
 /* The final state of the replicas */
 
-const drawReplicas = ({ replicas }: Extract<Picture, { readonly is: "replicas" }>, width: number): Drawing => {
+const drawReplicas = ({ replicas }: Extract<Picture, { readonly kind: "replicas" }>, width: number): Drawing => {
   const columns = Math.max(1, Math.min(replicas.length, Math.floor(width / 130)));
   const cell = width / columns;
   return {

@@ -14,7 +14,7 @@ import type { Phrase, Sentence } from "./sentence.js";
 const renderPhrase = (phrase: Phrase): Content =>
   typeof phrase === "string"
     ? phrase
-    : html`<button type="button" class="name ${phrase.is}" data-${phrase.is}="${phrase.id}">${phrase.text}</button>`;
+    : html`<button type="button" class="name ${phrase.kind}" data-${phrase.kind}="${phrase.id}">${phrase.text}</button>`;
 
 const renderSentence = (sentence: Sentence): Content => sentence.map(renderPhrase);
 
@@ -39,8 +39,8 @@ export const renderChecks = ({ checks }: Payload): Html => {
 export const describeExample = ({ violations }: Payload, chosen: number): readonly [title: string, note: string] => {
   const picture = violations[chosen]?.picture;
   if (picture === undefined) return ["What was tested", ""];
-  if (picture.is === "log") return [`Last output of ${picture.node}`, ""];
-  if (picture.is === "replicas") return ["Replicas at the end", ""];
+  if (picture.kind === "log") return [`Last output of ${picture.node}`, ""];
+  if (picture.kind === "replicas") return ["Replicas at the end", ""];
   return ["Minimal counterexample", "Time runs to the right, not to scale"];
 };
 
@@ -79,7 +79,7 @@ ${
 }
 ${renderMessages(payload.messages[chosen] ?? [])}
 ${untestedFaults.length === 0 ? EMPTY_HTML : html`<h2>Not tested</h2><p class="note">This run had no ${formatList(untestedFaults, "or")} faults. Add them with <code>--nemesis</code>.</p>`}
-${untested.length === 0 ? EMPTY_HTML : html`<h2>Faults without effect</h2><ul>${untested.map(({ id, kind, evidence }) => html`<li>${renderPhrase({ is: "fault", id, text: `${kind} ${id}` })} <span class="note">${evidence}</span></li>`)}</ul>`}`;
+${untested.length === 0 ? EMPTY_HTML : html`<h2>Faults without effect</h2><ul>${untested.map(({ id, kind, evidence }) => html`<li>${renderPhrase({ kind: "fault", id, text: `${kind} ${id}` })} <span class="note">${evidence}</span></li>`)}</ul>`}`;
 };
 
 const renderMessages = (messages: Payload["messages"][number]): Html =>
@@ -92,12 +92,12 @@ const renderMessages = (messages: Payload["messages"][number]): Html =>
 
 const nameClients = (what: Sentence): string => {
   const clients = new Set(
-    what.flatMap((phrase) => (typeof phrase !== "string" && phrase.is === "client" ? [phrase.id] : [])),
+    what.flatMap((phrase) => (typeof phrase !== "string" && phrase.kind === "client" ? [phrase.id] : [])),
   );
   return clients.size === 1 ? `client ${[...clients].join()}` : `clients ${formatList([...clients])}`;
 };
 
-const client = (process: number): Phrase => ({ is: "client", id: String(process), text: `Client ${process}` });
+const client = (process: number): Phrase => ({ kind: "client", id: String(process), text: `Client ${process}` });
 
 /** The events behind a violation in their order. */
 const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
@@ -105,19 +105,19 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
   if (drawn === undefined) return EMPTY_HTML;
   const { violation, picture } = drawn;
   const steps: { readonly time: number; readonly sentence: Sentence }[] = [];
-  if (picture.is === "path" || picture.is === "intervals") {
+  if (picture.kind === "path" || picture.kind === "intervals") {
     const operations =
-      picture.is === "intervals"
+      picture.kind === "intervals"
         ? picture.operations
         : [picture.source, picture.write, picture.read].flatMap((op) => op ?? []);
     for (const op of operations) {
       const at: Sentence =
-        op.node === null ? [] : [op.f === "read" ? " from " : " on ", { is: "node", id: op.node, text: op.node }];
+        op.node === null ? [] : [op.f === "read" ? " from " : " on ", { kind: "node", id: op.node, text: op.node }];
       const outcome = op.type === "ok" ? "" : op.type === "fail" ? " It fails." : " Its outcome is unknown.";
       steps.push({ time: op.start, sentence: [client(op.process), ` ${describeStep(op)}`, ...at, `.${outcome}`] });
     }
   }
-  if (picture.is === "transactions")
+  if (picture.kind === "transactions")
     for (const { name, process, invokedTime, completedTime, type, value } of picture.transactions) {
       const work = value
         .slice(0, 4)
@@ -141,13 +141,13 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
   if (fault !== undefined)
     steps.push({
       time: fault.from * 1e9,
-      sentence: [{ is: "fault", id: fault.id, text: `${capitalize(fault.kind)} ${fault.id}` }, " begins."],
+      sentence: [{ kind: "fault", id: fault.id, text: `${capitalize(fault.kind)} ${fault.id}` }, " begins."],
     });
   if (delivery !== null && delivery.arrived !== null)
     steps.push({
       time: delivery.arrived,
       sentence: [
-        { is: "node", id: delivery.to, text: delivery.to },
+        { kind: "node", id: delivery.to, text: delivery.to },
         ` receives the write${delivery.arrived - delivery.sent < 1e6 ? "" : `, ${formatDuration((delivery.arrived - delivery.sent) / 1e6)} after it was sent`}.`,
       ],
     });

@@ -2,7 +2,7 @@
 
 /** Part of a sentence: text, or the name of something in the run. */
 export type Phrase =
-  string | { readonly is: "client" | "node" | "key" | "fault"; readonly id: string; readonly text: string };
+  string | { readonly kind: "client" | "node" | "key" | "fault"; readonly id: string; readonly text: string };
 export type Sentence = readonly Phrase[];
 
 export const sentenceText = (sentence: Sentence): string =>

@@ -68,20 +68,20 @@ export interface Violation {
 /** The picture that the report draws for a violation. */
 export type Picture =
   | {
-      readonly is: "path";
+      readonly kind: "path";
       readonly source: ShownOperation | null;
       readonly write: ShownOperation;
       readonly read: ShownOperation;
     }
-  | { readonly is: "intervals"; readonly operations: readonly ShownOperation[]; readonly omitted: number }
+  | { readonly kind: "intervals"; readonly operations: readonly ShownOperation[]; readonly omitted: number }
   | {
-      readonly is: "transactions";
+      readonly kind: "transactions";
       readonly transactions: readonly ShownTransaction[];
       readonly edges: readonly ShownEdge[];
     }
-  | { readonly is: "log"; readonly node: string; readonly lines: readonly string[] }
+  | { readonly kind: "log"; readonly node: string; readonly lines: readonly string[] }
   | {
-      readonly is: "replicas";
+      readonly kind: "replicas";
       readonly replicas: readonly { readonly node: string; readonly value: string; readonly differs: boolean }[];
     };
 
@@ -120,9 +120,9 @@ const effortOf = ({ violation, picture }: IllustratedViolation): number =>
   (violation.delivery === null ? 4 : violation.delivery.fault === null ? 2 : 0) +
   (violation.observed === null ? 4 : 0) +
   // The final state shows only the effect; operations show the cause.
-  (picture.is === "replicas" ? 8 : 0) -
+  (picture.kind === "replicas" ? 8 : 0) -
   // A crash may be the cause of everything else.
-  (picture.is === "log" ? 8 : 0);
+  (picture.kind === "log" ? 8 : 0);
 
 interface Context {
   readonly input: ReportInput;
@@ -156,10 +156,10 @@ const describeVerdict = (verdict: Verdict<unknown>, context: Context): readonly 
 
 /** The operations of a violation with their times, used to select messages. */
 export const proofOf = ({ violation: { key, delivery }, picture }: IllustratedViolation): Proof => {
-  if (picture.is === "intervals") return { key, operations: picture.operations, delivery };
-  if (picture.is === "path")
+  if (picture.kind === "intervals") return { key, operations: picture.operations, delivery };
+  if (picture.kind === "path")
     return { key, operations: [picture.source, picture.write, picture.read].flatMap((op) => op ?? []), delivery };
-  if (picture.is === "replicas" || picture.is === "log") return { key, operations: [], delivery };
+  if (picture.kind === "replicas" || picture.kind === "log") return { key, operations: [], delivery };
   const operations = picture.transactions.flatMap((txn): readonly ShownOperation[] => {
     const { invoked, completed, invokedTime, completedTime, process, type, value } = txn;
     // Some histories contain only the completions of transactions.
@@ -189,7 +189,7 @@ const describeCounterexample = (example: Counterexample, context: Context): Illu
         what: linkNames(nameKey(example.because, key), context, key),
         why: describeActiveFaults(operations, context),
       },
-      picture: { is: "intervals", operations, omitted: 0 },
+      picture: { kind: "intervals", operations, omitted: 0 },
     };
   }
   const { read, write, source } = simple;
@@ -215,7 +215,7 @@ const describeCounterexample = (example: Counterexample, context: Context): Illu
       what: [
         client(read.process, "Client"),
         read.f === "cas" ? " replaced " : " read ",
-        key === null ? show(seenBy(read)) : { is: "key", id: key, text: `${key} = ${show(seenBy(read))}` },
+        key === null ? show(seenBy(read)) : { kind: "key", id: key, text: `${key} = ${show(seenBy(read))}` },
         ...(read.node === null ? [] : [" from ", node(read.node)]),
         " after ",
         client(write.process),
@@ -238,7 +238,9 @@ const describeCounterexample = (example: Counterexample, context: Context): Illu
       delivery,
     },
     picture:
-      delivery !== null && isLocal ? { is: "path", source, write, read } : { is: "intervals", operations, omitted: 0 },
+      delivery !== null && isLocal
+        ? { kind: "path", source, write, read }
+        : { kind: "intervals", operations, omitted: 0 },
   };
 };
 
@@ -369,7 +371,7 @@ const describeDelivery = ({ from, to, sent, arrived, fault }: Delivery, write: S
   const subject: Sentence = [node(to), " had not received that write: "];
   const late = arrived === null ? null : formatDuration((arrived - sent) / 1e6);
   if (fault !== null) {
-    const cause = { is: "fault", id: fault.id, text: `${fault.kind} ${fault.id}` } as const;
+    const cause = { kind: "fault", id: fault.id, text: `${fault.kind} ${fault.id}` } as const;
     return [
       ...subject,
       cause,
@@ -392,7 +394,7 @@ const describeActiveFaults = (operations: readonly ShownOperation[], { faults }:
   const active = faults.filter(({ begin, end }) => isBefore(begin) && (end === null || !isBefore(end)));
   const [first] = active;
   if (first === undefined) return [];
-  return [{ is: "fault", id: first.id, text: `${capitalize(first.kind)} ${first.id}` }, " was active at the time."];
+  return [{ kind: "fault", id: first.id, text: `${capitalize(first.kind)} ${first.id}` }, " was active at the time."];
 };
 
 /* Transactions */
@@ -419,7 +421,7 @@ const describeAnomaly = (anomaly: ExplainedAnomaly, context: Context): Illustrat
   const nameOf = (name: string): Phrase => {
     const process = transactions.find((txn) => txn.name === name)?.process ?? 0;
     const text = clients.size === transactions.length ? `client ${process}` : `client ${process}'s ${name}`;
-    return { is: "client", id: String(process), text };
+    return { kind: "client", id: String(process), text };
   };
   // Two cycles are alternatives: which of them exists depends on the order of two writes.
   const isOneCycle = new Set(edges.map(({ from }) => from)).size === edges.length;
@@ -454,7 +456,7 @@ const describeAnomaly = (anomaly: ExplainedAnomaly, context: Context): Illustrat
         ...describeLevels(context),
       ],
     },
-    picture: { is: "transactions", transactions, edges },
+    picture: { kind: "transactions", transactions, edges },
   };
 };
 
@@ -478,7 +480,7 @@ const describeEdge = (
   { kind, from, to, key, value, nextValue }: ShownEdge,
   nameOf: (name: string) => Phrase,
 ): Sentence | null => {
-  const on: Phrase = { is: "key", id: typeof key === "string" ? key : JSON.stringify(key), text: formatKey(key) };
+  const on: Phrase = { kind: "key", id: typeof key === "string" ? key : JSON.stringify(key), text: formatKey(key) };
   if (kind === "rw" && nextValue === null)
     return [nameOf(from), " read ", on, " without seeing that ", nameOf(to), " deleted it"];
   if (kind === "rw") return [nameOf(from), " read ", on, ` without ${show(nextValue)}, which `, nameOf(to), " wrote"];
@@ -519,7 +521,7 @@ const describeCrash = (exit: SurvivalDetails["crashes"][number]): IllustratedVio
     what: [node(exit.node), `${describeExit(exit).slice(exit.node.length)}.`],
     why: [`Its log ${exit.log.length === 0 ? "has no new line" : `is logs/${exit.node}.log`}.`],
   },
-  picture: { is: "log", node: exit.node, lines: exit.log },
+  picture: { kind: "log", node: exit.node, lines: exit.log },
 });
 
 /* Replicas */
@@ -542,7 +544,7 @@ const describeDivergence = (
     for (const [, text = ""] of texts) counts.set(text, (counts.get(text) ?? 0) + 1);
     const most = Math.max(...counts.values());
     return {
-      is: "replicas",
+      kind: "replicas",
       replicas: texts.map(([name = "", value = ""]) => ({
         node: name,
         value,
@@ -571,7 +573,7 @@ const describeDivergence = (
     }),
     ...disagreements.slice(0, DISAGREEMENTS_MAX).map(({ key }): IllustratedViolation => {
       const picture = replicasOf(key);
-      const held = picture.is === "replicas" ? picture.replicas : [];
+      const held = picture.kind === "replicas" ? picture.replicas : [];
       const what: Sentence = [
         "The replicas still disagree on ",
         keyPhrase(key),
@@ -591,7 +593,7 @@ const describeDivergence = (
           what: [
             node(at),
             " holds ",
-            { is: "key", id: key, text: `${key} = ${show(value)}` },
+            { kind: "key", id: key, text: `${key} = ${show(value)}` },
             ", which no client wrote.",
           ],
         },
@@ -646,19 +648,19 @@ const describeWitness = (verdict: Verdict<unknown>, context: Context): Illustrat
       what: linkNames(verdict.because, context, key),
       why: shown.length === 0 ? [] : describeActiveFaults(shown, context),
     },
-    picture: { is: "intervals", operations: shown, omitted },
+    picture: { kind: "intervals", operations: shown, omitted },
   };
 };
 
 /* Sentences */
 
 const client = (process: number, word = "client"): Phrase => ({
-  is: "client",
+  kind: "client",
   id: String(process),
   text: `${word} ${process}`,
 });
-const node = (name: string): Phrase => ({ is: "node", id: name, text: name });
-const keyPhrase = (key: string): Phrase => ({ is: "key", id: key, text: key });
+const node = (name: string): Phrase => ({ kind: "node", id: name, text: name });
+const keyPhrase = (key: string): Phrase => ({ kind: "key", id: key, text: key });
 const accessOf = ({ invoked, process, node: at }: ShownOperation, value: Json): Access => {
   return { operation: invoked, client: process, node: at, value };
 };
@@ -675,7 +677,7 @@ export const linkNames = (text: string, { input }: Pick<Context, "input">, key: 
   const parts = text.split(/(\bclient \d+\b|"[^"\s]{1,40}"|\b[\w.-]+\b)/i);
   const phrases = parts.map((part): Phrase => {
     const [, process] = /^client (\d+)$/i.exec(part) ?? [];
-    if (process !== undefined) return { is: "client", id: process, text: part };
+    if (process !== undefined) return { kind: "client", id: process, text: part };
     if (nodes.has(part)) return node(part);
     const name = part.replaceAll('"', "");
     return key !== null && name === key && /\D/.test(name) ? keyPhrase(name) : part;
@@ -690,14 +692,14 @@ const startSentence = (phrases: Sentence): Sentence => {
     const last = joined.at(-1);
     if (phrase === "") continue;
     if (typeof phrase === "string" && typeof last === "string") joined[joined.length - 1] = last + phrase;
-    else if (typeof phrase !== "string" && phrase.is === "client" && typeof last === "string" && last.endsWith(". "))
+    else if (typeof phrase !== "string" && phrase.kind === "client" && typeof last === "string" && last.endsWith(". "))
       joined.push({ ...phrase, text: capitalize(phrase.text) });
     else joined.push(phrase);
   }
   const [first, ...rest] = joined;
   if (first === undefined) return [];
   if (typeof first === "string") return [capitalize(first), ...rest];
-  return [first.is === "client" ? { ...first, text: capitalize(first.text) } : first, ...rest];
+  return [first.kind === "client" ? { ...first, text: capitalize(first.text) } : first, ...rest];
 };
 
 /** `3 faults`, for sentences about a whole run. */

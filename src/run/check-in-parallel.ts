@@ -43,7 +43,7 @@ export async function checkLinearizableInParallel(
   const isDecided = undecided.size === 0 || first.results.some(({ answer }) => answer === "invalid");
   if (isDecided || stepsMax <= firstSteps) return mergeResults(first);
   const split = splitHistory(history, { model });
-  if (split.is === "verdict") return split.verdict;
+  if (split.kind === "verdict") return split.verdict;
   const tasks = split.tasks.filter(({ key }) => undecided.has(key));
   const decided = await checkKeysInThreads(tasks, stepsMax, options.threadsMax ?? availableParallelism());
   const results = [...first.results.filter(({ key }) => !undecided.has(key)), ...decided];

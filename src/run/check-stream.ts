@@ -11,28 +11,29 @@ import { readHistoryFile } from "./history-file.js";
 
 export type Streamed =
   | {
-      readonly is: "verdict";
+      readonly kind: "verdict";
       readonly verdict: Verdict<LinearizabilityDetails>;
       readonly read: ReadResult & { ok: true };
     }
   /** Not a history for this check: it must be read as a whole. */
-  | { readonly is: "declined"; readonly because: string }
-  | { readonly is: "problems"; readonly read: ReadResult & { ok: false } };
+  | { readonly kind: "declined"; readonly because: string }
+  | { readonly kind: "problems"; readonly read: ReadResult & { ok: false } };
 
 export async function checkStream(path: string, options: ReadOptions = {}): Promise<Streamed> {
   const stream = new RegisterStream();
   const read = await readHistoryFile(path, { ...options, observer: stream });
-  if (!read.ok) return { is: "problems", read };
+  if (!read.ok) return { kind: "problems", read };
   // These need the operations themselves.
   if (read.doubts.some((doubt) => doubt.refuses || "strict" in doubt))
-    return { is: "declined", because: "it needs a mapping" };
+    return { kind: "declined", because: "it needs a mapping" };
   const answer = stream.finish();
-  if (answer.is === "declined") return answer;
+  if (answer.kind === "declined") return answer;
   // Whether such a history is a pass depends on more than linearizability.
-  if (answer.is === "valid" && answer.isVacuous) return { is: "declined", because: "no read or no write succeeded" };
-  if (answer.is === "valid" && read.history.run !== undefined)
-    return { is: "declined", because: "it is the history of a run" };
-  if (answer.is === "valid") return { is: "verdict", verdict: answer.verdict, read };
+  if (answer.kind === "valid" && answer.isVacuous)
+    return { kind: "declined", because: "no read or no write succeeded" };
+  if (answer.kind === "valid" && read.history.run !== undefined)
+    return { kind: "declined", because: "it is the history of a run" };
+  if (answer.kind === "valid") return { kind: "verdict", verdict: answer.verdict, read };
   await readHistoryFile(path, { ...options, observer: answer.focus });
   const verdict = answer.focus.finish();
   const readsUnwritten = verdict.details.counterexamples.some(
@@ -40,8 +41,8 @@ export async function checkStream(path: string, options: ReadOptions = {}): Prom
   );
   return readsUnwritten
     ? {
-        is: "declined",
+        kind: "declined",
         because: "a value that was read before any write of it may be an initial one, or the text of a number",
       }
-    : { is: "verdict", verdict, read };
+    : { kind: "verdict", verdict, read };
 }

@@ -114,8 +114,8 @@ class Interpreter {
     while (!this.#exhausted && this.#openCount < this.#busy.length) {
       const context = this.#context();
       const step = this.#generator.next(context);
-      if (step.is === "done") this.#exhausted = true;
-      else if (step.is === "pending") {
+      if (step.kind === "done") this.#exhausted = true;
+      else if (step.kind === "pending") {
         if (step.next !== undefined) this.#generator = step.next;
         if (step.until !== null) this.#wake(step.until - context.time);
         break;

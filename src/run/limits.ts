@@ -24,8 +24,8 @@ type Findings = Pick<RunVerdict, "verdicts" | "lostWrites">;
 /** A checker that is named after the limit, such as "p99 < 50ms". @throws if the text is no limit */
 export function createLimitChecker(text: string): Checker {
   const limit = parseExpectation(text);
-  if (limit.is !== "limit")
-    throw new Error(limit.is === "problem" ? limit.problem : `"${text}" is a claim, not a limit`);
+  if (limit.kind !== "limit")
+    throw new Error(limit.kind === "problem" ? limit.problem : `"${text}" is a claim, not a limit`);
   return {
     name: limit.text,
     check(history, found) {

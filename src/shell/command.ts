@@ -3,17 +3,17 @@
 import type { Json } from "../../checker/index.js";
 
 export type ShellCommand =
-  | { readonly is: "nothing" }
-  | { readonly is: "get" | "del"; readonly key: string }
-  | { readonly is: "put"; readonly key: string; readonly value: Json }
-  | { readonly is: "cas"; readonly key: string; readonly from: Json; readonly to: Json }
+  | { readonly kind: "nothing" }
+  | { readonly kind: "get" | "del"; readonly key: string }
+  | { readonly kind: "put"; readonly key: string; readonly value: Json }
+  | { readonly kind: "cas"; readonly key: string; readonly from: Json; readonly to: Json }
   /** null: the current node of the shell. "all": every node. */
-  | { readonly is: "dump"; readonly node: string | null }
-  | { readonly is: "nodes" | "heal" | "help" | "quit" }
-  | { readonly is: "kill" | "start" | "pause" | "resume" | "at"; readonly node: string }
-  | { readonly is: "partition"; readonly groups: readonly (readonly string[])[] }
+  | { readonly kind: "dump"; readonly node: string | null }
+  | { readonly kind: "nodes" | "heal" | "help" | "quit" }
+  | { readonly kind: "kill" | "start" | "pause" | "resume" | "at"; readonly node: string }
+  | { readonly kind: "partition"; readonly groups: readonly (readonly string[])[] }
   /** 0 removes the delay. */
-  | { readonly is: "delay" | "wait"; readonly ms: number };
+  | { readonly kind: "delay" | "wait"; readonly ms: number };
 
 export type ParsedCommand =
   { readonly ok: true; readonly command: ShellCommand } | { readonly ok: false; readonly problem: string };
@@ -55,7 +55,7 @@ export const SHELL_COMMANDS: { readonly [word: string]: CommandDefinition } = {
 /** `nodes`: the valid names. Empty lines and comments, which begin with #, are the command "nothing". */
 export function parseCommand(line: string, nodes: readonly string[]): ParsedCommand {
   const text = line.trim();
-  if (text === "" || text.startsWith("#")) return { ok: true, command: { is: "nothing" } };
+  if (text === "" || text.startsWith("#")) return { ok: true, command: { kind: "nothing" } };
   const [name = ""] = text.split(/\s/, 1);
   const known = name === "exit" ? "quit" : name;
   const command = Object.hasOwn(SHELL_COMMANDS, known) ? SHELL_COMMANDS[known] : undefined;
@@ -69,26 +69,26 @@ const parsed = (command: ShellCommand): ParsedCommand => ({ ok: true, command })
 
 const usage = (name: string): ParsedCommand => problem(`expected: ${SHELL_COMMANDS[name]?.form ?? name}`);
 
-function withoutArguments(is: "nodes" | "heal" | "help" | "quit") {
-  return (rest: string): ParsedCommand => (rest === "" ? parsed({ is }) : usage(is));
+function withoutArguments(kind: "nodes" | "heal" | "help" | "quit") {
+  return (rest: string): ParsedCommand => (rest === "" ? parsed({ kind }) : usage(kind));
 }
 
-function withKey(is: "get" | "del") {
-  return (rest: string): ParsedCommand => (/^\S+$/.test(rest) ? parsed({ is, key: rest }) : usage(is));
+function withKey(kind: "get" | "del") {
+  return (rest: string): ParsedCommand => (/^\S+$/.test(rest) ? parsed({ kind, key: rest }) : usage(kind));
 }
 
-function withDuration(is: "delay" | "wait") {
+function withDuration(kind: "delay" | "wait") {
   return (rest: string): ParsedCommand => {
     const ms = Number(rest.replace(/ms$/, ""));
-    if (rest === "" || !Number.isFinite(ms) || ms < 0) return usage(is);
-    return ms > MS_MAX ? problem(`${is} ${rest}: at most ${MS_MAX} ms`) : parsed({ is, ms });
+    if (rest === "" || !Number.isFinite(ms) || ms < 0) return usage(kind);
+    return ms > MS_MAX ? problem(`${kind} ${rest}: at most ${MS_MAX} ms`) : parsed({ kind, ms });
   };
 }
 
-function withNode(is: "kill" | "start" | "pause" | "resume" | "at") {
+function withNode(kind: "kill" | "start" | "pause" | "resume" | "at") {
   return (rest: string, nodes: readonly string[]): ParsedCommand => {
-    if (rest === "") return usage(is);
-    return nodes.includes(rest) ? parsed({ is, node: rest }) : problem(unknownNode(rest, nodes));
+    if (rest === "") return usage(kind);
+    return nodes.includes(rest) ? parsed({ kind, node: rest }) : problem(unknownNode(rest, nodes));
   };
 }
 
@@ -96,9 +96,9 @@ const unknownNode = (name: string, nodes: readonly string[]): string =>
   `${name}: unknown node (expected one of ${nodes.join(", ")})`;
 
 function dump(rest: string, nodes: readonly string[]): ParsedCommand {
-  if (rest === "") return parsed({ is: "dump", node: null });
+  if (rest === "") return parsed({ kind: "dump", node: null });
   return rest === "all" || nodes.includes(rest)
-    ? parsed({ is: "dump", node: rest })
+    ? parsed({ kind: "dump", node: rest })
     : problem(unknownNode(rest, [...nodes, "all"]));
 }
 
@@ -106,13 +106,13 @@ function put(rest: string): ParsedCommand {
   const match = /^(\S+)\s+(.+)$/.exec(rest);
   if (match === null) return usage("put");
   const [, key = "", value = ""] = match;
-  return parsed({ is: "put", key, value: valueOf(value) });
+  return parsed({ kind: "put", key, value: valueOf(value) });
 }
 
 function cas(rest: string): ParsedCommand {
   const [key, from, to, ...more] = valuesIn(rest);
   if (key === undefined || from === undefined || to === undefined || more.length > 0) return usage("cas");
-  return parsed({ is: "cas", key, from: valueOf(from), to: valueOf(to) });
+  return parsed({ kind: "cas", key, from: valueOf(from), to: valueOf(to) });
 }
 
 function partition(rest: string, nodes: readonly string[]): ParsedCommand {
@@ -126,7 +126,7 @@ function partition(rest: string, nodes: readonly string[]): ParsedCommand {
   const groups = others.length === 0 ? named : [...named, others];
   return groups.length < 2
     ? problem("this cuts no link: all nodes are in the same group")
-    : parsed({ is: "partition", groups });
+    : parsed({ kind: "partition", groups });
 }
 
 /** Parses JSON. Anything else is a string. */

@@ -45,7 +45,7 @@ export class ShellSession {
 
   /** Executes a command and returns its output by line. Rejects only if kvtest has a bug. */
   async do(command: ShellCommand): Promise<readonly string[]> {
-    switch (command.is) {
+    switch (command.kind) {
       case "nothing":
       case "quit":
         return [];
@@ -78,7 +78,7 @@ export class ShellSession {
       case "pause":
       case "resume":
       default:
-        return this.#executeControl({ do: command.is, node: command.node }, done);
+        return this.#executeControl({ do: command.kind, node: command.node }, done);
     }
   }
 
@@ -121,7 +121,7 @@ export class ShellSession {
     if (next === null) return [`${failure}, and no other node is running`];
     this.#at = next;
     // A write that was sent may have taken effect, so it is not repeated.
-    const canRetry = answer.error === "unreachable" || command.is === "get";
+    const canRetry = answer.error === "unreachable" || command.kind === "get";
     if (!canRetry) return [`${failure}: outcome unknown. Moved to ${next}`];
     return [`${failure}: moved to ${next}`, ...(await this.#ask(command, dead))];
   }
@@ -133,16 +133,16 @@ export class ShellSession {
 
   #requestOf(command: Operation): Request {
     const { key } = command;
-    if (command.is === "get") return { op: "read", key };
-    if (command.is === "cas") return { op: "cas", key, from: command.from, to: command.to };
-    const value = command.is === "put" ? command.value : null;
+    if (command.kind === "get") return { op: "read", key };
+    if (command.kind === "cas") return { op: "cas", key, from: command.from, to: command.to };
+    const value = command.kind === "put" ? command.value : null;
     const context = this.#contexts.get(key);
     return context === undefined ? { op: "write", key, value } : { op: "write", key, value, context };
   }
 
   #formatReply(command: Operation, answer: RequestResult): string {
     if (answer.ok === true) {
-      if (command.is !== "get") return "ok";
+      if (command.kind !== "get") return "ok";
       if (answer.context !== undefined) this.#contexts.set(command.key, answer.context);
       const { siblings, value } = answer;
       return siblings === undefined
@@ -152,7 +152,7 @@ export class ShellSession {
     const { error, message } = answer;
     if (error === "mismatch") return `no: ${message}`;
     if (error === "timeout")
-      return `no answer in ${this.#timeoutMs} ms${command.is === "get" ? "" : ": outcome unknown"}`;
+      return `no answer in ${this.#timeoutMs} ms${command.kind === "get" ? "" : ": outcome unknown"}`;
     return `${error}: ${message}`;
   }
 
@@ -169,7 +169,7 @@ export class ShellSession {
       const place = nodes.find(({ name }) => name === node);
       if (place === undefined) return { ok: null, error: "unreachable", message: "unknown node" };
       const opened = await ReplicaConnection.open(place, this.#timeoutMs);
-      if (opened.is === "unreachable") return { ok: null, error: "unreachable", message: opened.why };
+      if (opened.kind === "unreachable") return { ok: null, error: "unreachable", message: opened.why };
       connection = opened.connection;
       this.#connections.set(node, connection);
     }
@@ -181,7 +181,7 @@ export class ShellSession {
 
 const done = (): readonly string[] => ["ok"];
 
-type Operation = ShellCommand & { readonly is: "get" | "put" | "del" | "cas" };
+type Operation = ShellCommand & { readonly kind: "get" | "put" | "del" | "cas" };
 
 /** A value in the shell's input notation. */
 const formatShellValue = (value: Json): string =>

@@ -191,7 +191,7 @@ function buildTest(
     name: test.name,
     test: config,
     code,
-    expect: stated ?? claims.map((claim) => ({ is: "claim", text: claim, claim })),
+    expect: stated ?? claims.map((claim) => ({ kind: "claim", text: claim, claim })),
     expected: test.expected ?? "valid",
     unknown: test.unknown ?? definition.unknown ?? "fail",
     retries: test.retries ?? definition.retries ?? 2,
@@ -226,7 +226,8 @@ function readExpectations(
   const texts = typeof expect === "string" ? [expect] : expect;
   const found = texts.flatMap((text, i): readonly Expectation[] => {
     const one = parseExpectation(text);
-    if (one.is !== "problem") return one.is === "limit" && one.metric === "converges within" ? [CONVERGES, one] : [one];
+    if (one.kind !== "problem")
+      return one.kind === "limit" && one.metric === "converges within" ? [CONVERGES, one] : [one];
     problems.push({ path: typeof expect === "string" ? at("expect") : at("expect", i), message: one.problem });
     return [];
   });
@@ -234,7 +235,7 @@ function readExpectations(
   return found.filter((one, i) => found.findIndex(({ text }) => text === one.text) === i);
 }
 
-const CONVERGES: Expectation = { is: "claim", text: "converges", claim: "converges" };
+const CONVERGES: Expectation = { kind: "claim", text: "converges", claim: "converges" };
 
 function readFlags(given: SuiteFlags, path: readonly (string | number)[], problems: SuiteProblem[]): RunFlags {
   const report = (name: string, problem: string): void =>

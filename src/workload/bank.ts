@@ -21,10 +21,10 @@ export const BANK: WorkloadDefinition<AccountOptions> = {
   property: "Total of all accounts",
   violation: "wrong total",
   options: {
-    accounts: { is: "integer", min: 2, max: 1000, default: "8", help: "number of accounts" },
-    total: { is: "integer", min: 0, max: 1e9, default: "100", help: "sum of all balances" },
-    maxTransfer: { is: "integer", min: 1, max: 1e9, default: "5", help: "maximum amount of a transfer" },
-    negativeBalances: { is: "switch", help: "balances may be negative" },
+    accounts: { kind: "integer", min: 2, max: 1000, default: "8", help: "number of accounts" },
+    total: { kind: "integer", min: 0, max: 1e9, default: "100", help: "sum of all balances" },
+    maxTransfer: { kind: "integer", min: 1, max: 1e9, default: "5", help: "maximum amount of a transfer" },
+    negativeBalances: { kind: "switch", help: "balances may be negative" },
   },
   create: (config, { seed }) => objectWorkload(bankMapping(config), bankOps(config, seed), finalObjectReads),
   toCheckable: (config) => ({

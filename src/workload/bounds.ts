@@ -10,7 +10,7 @@ export function limit(count: number, child: Generator): Generator {
   const self: Generator = {
     next(context) {
       const step = child.next(context);
-      return wrapStep(step, (next) => limit(step.is === "op" ? count - 1 : count, next));
+      return wrapStep(step, (next) => limit(step.kind === "op" ? count - 1 : count, next));
     },
     update(event) {
       const after = child.update(event);
@@ -33,11 +33,11 @@ function timeLimitFrom(startNs: number | null, ns: number, child: Generator): Ge
       const end = start + ns;
       if (context.time >= end) return DONE_STEP;
       const step = child.next(context);
-      if (step.is === "done") return DONE_STEP;
-      if (step.is === "op" && step.op.time < end) return wrapStep(step, (next) => timeLimitFrom(start, ns, next));
+      if (step.kind === "done") return DONE_STEP;
+      if (step.kind === "op" && step.op.time < end) return wrapStep(step, (next) => timeLimitFrom(start, ns, next));
       // An operation after the end is not issued, so the child stays unchanged.
-      const next = step.is === "op" ? child : (step.next ?? child);
-      const until = step.is === "op" ? end : earlierTime(step.until, end);
+      const next = step.kind === "op" ? child : (step.next ?? child);
+      const until = step.kind === "op" ? end : earlierTime(step.until, end);
       return pendingUntil(until, startNs !== null && next === child ? undefined : timeLimitFrom(start, ns, next));
     },
     update(event) {
@@ -63,7 +63,7 @@ function untilResultFrom(open: readonly number[], child: Generator, isEnough: (v
     next(context) {
       const step = child.next(context);
       return wrapStep(step, (next) =>
-        untilResultFrom(step.is === "op" ? [...open, step.op.process] : open, next, isEnough),
+        untilResultFrom(step.kind === "op" ? [...open, step.op.process] : open, next, isEnough),
       );
     },
     update(event) {

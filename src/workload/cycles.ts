@@ -25,20 +25,20 @@ export interface CycleOptions {
 
 export type CycleWorkload = { readonly name: keyof typeof CYCLE_WORKLOADS } & CycleOptions;
 
-const LENGTH = { is: "integer", min: 1, max: 1000 } as const;
+const LENGTH = { kind: "integer", min: 1, max: 1000 } as const;
 const LONGEST = 4;
 
 const defineCycles = (isList: boolean): Omit<WorkloadDefinition<CycleOptions>, "operations" | "finds"> => ({
   options: {
     keyCount: {
-      is: "integer",
+      kind: "integer",
       min: 1,
       max: 100_000,
       // As Elle: fewer keys when all are equally likely.
       default: ({ keyDist }) => (keyDist === "uniform" ? "3" : "10"),
       help: "number of keys in use (default: 10; 3 if uniform)",
     },
-    keyDist: { is: "choice", among: KEY_DISTS, default: "exponential", help: "how often each key is used" },
+    keyDist: { kind: "choice", among: KEY_DISTS, default: "exponential", help: "how often each key is used" },
     minTxnLength: { ...LENGTH, default: "1", help: "minimum operations per transaction" },
     maxTxnLength: {
       ...LENGTH,
@@ -46,14 +46,14 @@ const defineCycles = (isList: boolean): Omit<WorkloadDefinition<CycleOptions>, "
       help: `maximum operations per transaction (default: ${LONGEST})`,
     },
     maxWritesPerKey: {
-      is: "integer",
+      kind: "integer",
       min: 1,
       max: 1_000_000,
       default: "256",
       help: "replace a key after this many writes",
     },
     consistency: {
-      is: "models",
+      kind: "models",
       findProblems: levelProblems,
       default: ({ isolation }) => isolation,
       help: "required isolation levels",

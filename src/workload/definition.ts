@@ -64,15 +64,15 @@ export type WorkloadOption = OptionType & {
 };
 
 type OptionType =
-  | { readonly is: "integer"; readonly min: number; readonly max: number }
-  | { readonly is: "number"; readonly min: number; readonly max: number }
-  | { readonly is: "choice"; readonly among: readonly [string, ...string[]] }
+  | { readonly kind: "integer"; readonly min: number; readonly max: number }
+  | { readonly kind: "number"; readonly min: number; readonly max: number }
+  | { readonly kind: "choice"; readonly among: readonly [string, ...string[]] }
   /** `no`: the help of `--no-...`. Absent: there is no such flag. */
-  | { readonly is: "switch"; readonly no?: string }
+  | { readonly kind: "switch"; readonly no?: string }
   /** "read=50,write=25": becomes shares that add up to 1. */
-  | { readonly is: "shares"; readonly of: readonly string[] }
+  | { readonly kind: "shares"; readonly of: readonly string[] }
   /** Consistency models or isolation levels. */
-  | { readonly is: "models"; readonly findProblems: (names: readonly string[]) => readonly string[] };
+  | { readonly kind: "models"; readonly findProblems: (names: readonly string[]) => readonly string[] };
 
 /** The flags on the command line. `isolation`: the level that the database promises, as the checkers name it. */
 export interface OptionFlags {

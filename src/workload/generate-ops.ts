@@ -48,7 +48,7 @@ function generateObservingOpsFrom<State>(spec: ObservingOptions<State>, state: S
       const random = (label: string): number => draw(spec.seed, n, label);
       const { f, key = null, value = null } = spec.op(n, random, process % context.processes.length, state);
       return {
-        is: "op",
+        kind: "op",
         op: { process, f, key, value, time: context.time },
         next: generateObservingOpsFrom(spec, state, n + 1),
       };
@@ -81,7 +81,7 @@ function generateStatefulOpsFrom<State>(spec: StatefulOptions<State>, state: Sta
       const random = (label: string): number => draw(spec.seed, n, label);
       const [{ f, key = null, value = null }, after] = spec.op(n, random, process % context.processes.length, state);
       return {
-        is: "op",
+        kind: "op",
         op: { process, f, key, value, time: context.time },
         next: generateStatefulOpsFrom(spec, after, n + 1),
       };

@@ -38,14 +38,14 @@ export interface GeneratorContext {
 }
 
 export type GeneratorStep =
-  | { readonly is: "done" }
+  | { readonly kind: "done" }
   /**
    * No operation now. Call `next` again at `until` (ns) or when an operation completes, whichever is first; null: only
    * when one completes. `next` is the generator to continue with, for example one whose time limit has started; absent:
    * the same generator.
    */
-  | { readonly is: "pending"; readonly until: number | null; readonly next?: Generator }
-  | { readonly is: "op"; readonly op: Invocation; readonly next: Generator };
+  | { readonly kind: "pending"; readonly until: number | null; readonly next?: Generator }
+  | { readonly kind: "op"; readonly op: Invocation; readonly next: Generator };
 
 export interface Generator {
   next(context: GeneratorContext): GeneratorStep;

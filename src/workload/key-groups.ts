@@ -15,7 +15,7 @@ const defineGroups = (
   groupSize: string,
 ): Pick<WorkloadDefinition<GroupOptions>, "operations" | "options" | "create"> => ({
   operations: "single writes, reads of several keys",
-  options: { groupSize: { is: "integer", min: 2, max: 1000, default: groupSize, help: "keys per read" } },
+  options: { groupSize: { kind: "integer", min: 2, max: 1000, default: groupSize, help: "keys per read" } },
   // Their anomalies are visible only during writes, so final reads would add nothing.
   create: (options, { seed }) => txnWorkload(groupOps(options, seed), () => emptyGenerator),
 });

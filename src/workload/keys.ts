@@ -16,7 +16,7 @@ export function onKey(key: string, child: Generator): Generator {
   const self: Generator = {
     next(context) {
       const step = wrapStep(child.next(context), (next) => onKey(key, next));
-      return step.is === "op" && step.op.key !== key ? { ...step, op: { ...step.op, key } } : step;
+      return step.kind === "op" && step.op.key !== key ? { ...step, op: { ...step.op, key } } : step;
     },
     update(event) {
       if (event.key !== key) return self;
@@ -73,7 +73,7 @@ function concurrentKeysFrom(
         const g = (turn + k) % work.length;
         let current = after[g] ?? fresh(g, used++);
         let step: GeneratorStep = current?.next(context) ?? DONE_STEP;
-        for (let empty = 0; step.is === "done"; empty++) {
+        for (let empty = 0; step.kind === "done"; empty++) {
           const following = fresh(g, used);
           if (following === null) break;
           if (empty > EMPTY_KEYS_MAX) throw new RangeError(`concurrentKeys: ${empty} keys in a row had no operation`);
@@ -82,13 +82,13 @@ function concurrentKeysFrom(
           step = current.next(context);
         }
         after[g] = current ?? emptyGenerator;
-        if (step.is === "op" && step.op.time <= context.time) {
+        if (step.kind === "op" && step.op.time <= context.time) {
           after[g] = step.next;
-          return { is: "op", op: step.op, next: concurrentKeysFrom(fresh, after, used, g + 1) };
+          return { kind: "op", op: step.op, next: concurrentKeysFrom(fresh, after, used, g + 1) };
         }
-        if (step.is === "done") exhausted++;
-        else until = earlierTime(until, step.is === "op" ? step.op.time : step.until);
-        if (step.is === "pending" && step.next !== undefined) after[g] = step.next;
+        if (step.kind === "done") exhausted++;
+        else until = earlierTime(until, step.kind === "op" ? step.op.time : step.until);
+        if (step.kind === "pending" && step.next !== undefined) after[g] = step.next;
       }
       if (exhausted === work.length) return DONE_STEP;
       const same = after.every((generator, g) => generator === work[g]);

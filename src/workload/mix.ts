@@ -49,14 +49,14 @@ function nextOfMix(seed: number, n: number, choices: readonly Weighted[], contex
     unasked.delete(i);
     const choice = choices[i]!;
     const step = choice[1].next(context);
-    if (step.is === "op" && step.op.time <= context.time) {
+    if (step.kind === "op" && step.op.time <= context.time) {
       after[i] = [choice[0], step.next];
       const left = after.filter((child) => child !== null);
-      return { is: "op", op: step.op, next: mixFrom(seed, n + 1, left) };
+      return { kind: "op", op: step.op, next: mixFrom(seed, n + 1, left) };
     }
-    if (step.is === "done") after[i] = null;
-    else until = earlierTime(until, step.is === "op" ? step.op.time : step.until);
-    if (step.is === "pending" && step.next !== undefined) after[i] = [choice[0], step.next];
+    if (step.kind === "done") after[i] = null;
+    else until = earlierTime(until, step.kind === "op" ? step.op.time : step.until);
+    if (step.kind === "pending" && step.next !== undefined) after[i] = [choice[0], step.next];
   }
   const left = after.filter((child) => child !== null);
   if (left.length === 0) return DONE_STEP;

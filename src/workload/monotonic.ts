@@ -15,7 +15,7 @@ export const MONOTONIC: WorkloadDefinition<MonotonicOptions> = {
   finds: "counters that go backwards",
   property: "Monotonic values",
   violation: "value that went back",
-  options: { keyCount: { is: "integer", min: 2, max: 1000, default: "4", help: "number of counters" } },
+  options: { keyCount: { kind: "integer", min: 2, max: 1000, default: "4", help: "number of counters" } },
   create: (options, { seed, concurrency }) =>
     txnWorkload(monotonicOps(options, seed), (keys) => finalTxnReads(keys, concurrency)),
 };

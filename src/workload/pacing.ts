@@ -42,7 +42,7 @@ function nextWhenDue(
 ): GeneratorStep {
   if (context.time < due) return pendingUntil(due);
   const step = child.next(context);
-  if (step.is !== "op") return wrapStep(step, (next) => successor(next, null));
+  if (step.kind !== "op") return wrapStep(step, (next) => successor(next, null));
   const time = step.op.time === context.time ? due : Math.max(due, step.op.time);
-  return { is: "op", op: { ...step.op, time }, next: successor(step.next, Math.max(time, context.time)) };
+  return { kind: "op", op: { ...step.op, time }, next: successor(step.next, Math.max(time, context.time)) };
 }

@@ -26,7 +26,11 @@ const TOTAL_QUEUE: WorkloadDefinition<TotalQueueOptions> = {
   property: "Elements of the queue",
   violation: "wrong elements",
   options: {
-    delivery: { is: "choice", among: DELIVERIES, help: "how often each element is dequeued (default: at-least-once)" },
+    delivery: {
+      kind: "choice",
+      among: DELIVERIES,
+      help: "how often each element is dequeued (default: at-least-once)",
+    },
   },
   create,
 };

@@ -47,39 +47,39 @@ interface OperationMix {
 }
 
 const OPTIONS: WorkloadDefinition<RegisterOptions>["options"] = {
-  keys: { is: "integer", min: 1, max: 1_000_000, default: "5", help: "number of keys in use" },
-  values: { is: "integer", min: 1, max: 1_000_000_000, default: "5", help: "written values are 0 to n-1" },
+  keys: { kind: "integer", min: 1, max: 1_000_000, default: "5", help: "number of keys in use" },
+  values: { kind: "integer", min: 1, max: 1_000_000_000, default: "5", help: "written values are 0 to n-1" },
   skew: {
-    is: "number",
+    kind: "number",
     min: 0,
     max: 10,
     default: "0",
     help: "0: uniform keys; s: key k is drawn in proportion to 1/(k+1)^s",
   },
   opsPerKey: {
-    is: "integer",
+    kind: "integer",
     min: 1,
     max: 1e9,
     default: null,
     help: "replace a key after this many operations (default: three keys in five, often and at each fault)",
   },
-  deleteRate: { is: "number", min: 0, max: 1, help: "share of the writes that delete the key, 0 to 1 (default: 0)" },
+  deleteRate: { kind: "number", min: 0, max: 1, help: "share of the writes that delete the key, 0 to 1 (default: 0)" },
   cas: {
-    is: "switch",
+    kind: "switch",
     help: "include compare-and-set (default: on, if the database promises that it is atomic)",
     no: "write instead of compare-and-set",
   },
   mix: {
-    is: "shares",
+    kind: "shares",
     of: ["read", "write", "cas"],
     help: "shares of the operations, such as read=50,write=25,cas=25",
   },
   consistency: {
-    is: "models",
+    kind: "models",
     findProblems: (names) =>
       names.flatMap((name) => {
         const parsed = parseConsistencyName(name);
-        return parsed.is === "problem" ? parsed.problem : [];
+        return parsed.kind === "problem" ? parsed.problem : [];
       }),
     help: "required models, such as causal",
   },
@@ -184,7 +184,9 @@ function shortLived(
       const { since, epoch, ops } = life ?? { since: context.time, epoch: context.epoch, ops: 0 };
       if (epoch !== context.epoch || (ops >= bounds.opsMin && context.time - since >= bounds.nsMin)) return DONE_STEP;
       const step = child.next(context);
-      return wrapStep(step, (next) => shortLived(next, bounds, { since, epoch, ops: ops + Number(step.is === "op") }));
+      return wrapStep(step, (next) =>
+        shortLived(next, bounds, { since, epoch, ops: ops + Number(step.kind === "op") }),
+      );
     },
     update(event) {
       const after = child.update(event);

@@ -10,11 +10,11 @@ export function replaceOps(child: Generator, replace: Replacement): Generator {
   const self: Generator = {
     next(context) {
       const step = child.next(context);
-      if (step.is === "op") {
+      if (step.kind === "op") {
         const op = { ...step.op, ...replace(step.op) };
-        return { is: "op", op, next: replaceOps(step.next, replace) };
+        return { kind: "op", op, next: replaceOps(step.next, replace) };
       }
-      return step.is === "pending" && step.next !== undefined
+      return step.kind === "pending" && step.next !== undefined
         ? { ...step, next: replaceOps(step.next, replace) }
         : step;
     },

@@ -20,13 +20,13 @@ function andThenFrom(parts: readonly Generator[], i: number, head: Generator | u
       let at = i;
       let current: Generator | undefined = head;
       let step = head.next(context);
-      while (step.is === "done") {
+      while (step.kind === "done") {
         current = parts[++at];
         if (current === undefined) return DONE_STEP;
         step = current.next(context);
       }
       // If pending, remember that the head is exhausted, so that events reach its successor.
-      return step.is === "pending" && step.next === undefined && at > i
+      return step.kind === "pending" && step.next === undefined && at > i
         ? pendingUntil(step.until, andThenFrom(parts, at, current))
         : wrapStep(step, (next) => andThenFrom(parts, at, next));
     },
@@ -51,9 +51,9 @@ function phasesFrom(parts: readonly Generator[], isStarted: boolean): Generator 
     next(context) {
       if (!isStarted && !areAllFree(context)) return stepBeforePhase(parts, context);
       const step = head.next(context);
-      if (step.is === "done") return phasesFrom(rest, false).next(context);
+      if (step.kind === "done") return phasesFrom(rest, false).next(context);
       const on = wrapStep(step, (next) => phasesFrom([next, ...rest], true));
-      return on.is === "pending" && on.next === undefined && !isStarted
+      return on.kind === "pending" && on.next === undefined && !isStarted
         ? pendingUntil(on.until, phasesFrom(parts, true))
         : on;
     },
@@ -72,5 +72,5 @@ function phasesFrom(parts: readonly Generator[], isStarted: boolean): Generator 
  */
 function stepBeforePhase(parts: readonly Generator[], context: GeneratorContext): GeneratorStep {
   const noneFree: GeneratorContext = { ...context, free: [] };
-  return parts.every((part) => part.next(noneFree).is === "done") ? DONE_STEP : PENDING_STEP;
+  return parts.every((part) => part.next(noneFree).kind === "done") ? DONE_STEP : PENDING_STEP;
 }

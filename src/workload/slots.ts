@@ -44,14 +44,14 @@ function keySlotsFrom(spec: Spec, slots: Vector<Slot>, n: number): Generator {
       const i = spec.slotOf(draw(spec.seed, n, "slot"));
       let slot = slots.get(i) ?? createSlot(spec, i);
       let step = slot.child.next(context);
-      if (step.is === "done") {
+      if (step.kind === "done") {
         slot = createSlot(spec, slot.number + spec.slots);
         step = slot.child.next(context);
       }
       const { number } = slot;
-      if (step.is === "done") throw new RangeError(`keySlots: key k${number} has no operation`);
-      if (step.is === "op") {
-        return { is: "op", op: step.op, next: keySlotsFrom(spec, slots.set(i, { number, child: step.next }), n + 1) };
+      if (step.kind === "done") throw new RangeError(`keySlots: key k${number} has no operation`);
+      if (step.kind === "op") {
+        return { kind: "op", op: step.op, next: keySlotsFrom(spec, slots.set(i, { number, child: step.next }), n + 1) };
       }
       return step.next === undefined
         ? step

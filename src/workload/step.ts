@@ -2,25 +2,25 @@
 
 import type { GeneratorContext, Generator, GeneratorStep } from "./generator.js";
 
-export const DONE_STEP: GeneratorStep = { is: "done" };
+export const DONE_STEP: GeneratorStep = { kind: "done" };
 /** No operation until another one completes. */
-export const PENDING_STEP: GeneratorStep = { is: "pending", until: null };
+export const PENDING_STEP: GeneratorStep = { kind: "pending", until: null };
 
 /** A generator without operations. */
 export const emptyGenerator: Generator = { next: () => DONE_STEP, update: () => emptyGenerator };
 
 /** The child's step as a step of its parent: `wrap` turns the child's successor into the parent's. */
 export function wrapStep(step: GeneratorStep, wrap: (next: Generator) => Generator): GeneratorStep {
-  if (step.is === "op") return { is: "op", op: step.op, next: wrap(step.next) };
-  if (step.is === "pending" && step.next !== undefined) {
-    return { is: "pending", until: step.until, next: wrap(step.next) };
+  if (step.kind === "op") return { kind: "op", op: step.op, next: wrap(step.next) };
+  if (step.kind === "pending" && step.next !== undefined) {
+    return { kind: "pending", until: step.until, next: wrap(step.next) };
   }
   return step;
 }
 
 /** A pending step. `next` is needed only when the generator changed. */
 export const pendingUntil = (until: number | null, next?: Generator): GeneratorStep =>
-  next === undefined ? (until === null ? PENDING_STEP : { is: "pending", until }) : { is: "pending", until, next };
+  next === undefined ? (until === null ? PENDING_STEP : { kind: "pending", until }) : { kind: "pending", until, next };
 
 /** The earlier of two times, ns; null means never. */
 export const earlierTime = (a: number | null, b: number | null): number | null =>
@@ -43,7 +43,7 @@ export function lazyGenerator(make: (context: GeneratorContext) => Generator): G
     next(context) {
       const made = make(context);
       const step = made.next(context);
-      return step.is === "pending" && step.next === undefined ? pendingUntil(step.until, made) : step;
+      return step.kind === "pending" && step.next === undefined ? pendingUntil(step.until, made) : step;
     },
     update: () => self,
   };

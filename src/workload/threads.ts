@@ -24,8 +24,8 @@ function onGroup(group: Group, child: Generator): Generator {
     next(context) {
       const free = context.free.filter((process) => group.inside.has(process % group.count));
       const step = child.next({ time: context.time, free, processes: context.processes, threads: group.threads });
-      if (step.is === "op") return { is: "op", op: step.op, next: onGroup(group, step.next) };
-      return step.is === "pending" && step.next !== undefined
+      if (step.kind === "op") return { kind: "op", op: step.op, next: onGroup(group, step.next) };
+      return step.kind === "pending" && step.next !== undefined
         ? pendingUntil(step.until, onGroup(group, step.next))
         : step;
     },
@@ -89,12 +89,12 @@ function nextOfThreads(
     // The child of a busy thread is asked too, to find out whether all children are exhausted.
     const free = process === undefined ? [] : [process];
     const step = child.next({ time: context.time, free, processes: context.processes, threads: [thread] });
-    if (step.is === "op" && step.op.time <= context.time) {
-      return { is: "op", op: step.op, next: eachThreadFrom(list, after.with(i, step.next), i + 1) };
+    if (step.kind === "op" && step.op.time <= context.time) {
+      return { kind: "op", op: step.op, next: eachThreadFrom(list, after.with(i, step.next), i + 1) };
     }
-    if (step.is === "done") exhausted++;
-    else until = earlierTime(until, step.is === "op" ? step.op.time : step.until);
-    if (step.is === "pending" && step.next !== undefined) after = after.with(i, step.next);
+    if (step.kind === "done") exhausted++;
+    else until = earlierTime(until, step.kind === "op" ? step.op.time : step.until);
+    if (step.kind === "pending" && step.next !== undefined) after = after.with(i, step.next);
   }
   if (exhausted === children.length) return DONE_STEP;
   return pendingUntil(until, after === children ? undefined : eachThreadFrom(list, after, n));

@@ -53,7 +53,7 @@ async function runBareLoop(cluster, concurrency) {
   await Promise.all(
     Array.from({ length: concurrency }, async (_, client) => {
       const opened = await cluster.dial(nodes[client % nodes.length], 2000);
-      if (opened.is !== "open") throw new Error(opened.why);
+      if (opened.kind !== "open") throw new Error(opened.why);
       while (performance.now() < end) {
         const slot = below(KEYS);
         const request = requestOf(client, slot);
@@ -84,9 +84,9 @@ async function runHarness(cluster, concurrency, dir, round) {
   const recordLatencies = (generator) => ({
     next(context) {
       const step = generator.next(context);
-      return step.is === "op"
+      return step.kind === "op"
         ? { ...step, next: recordLatencies(step.next) }
-        : step.is === "pending" && step.next
+        : step.kind === "pending" && step.next
           ? { ...step, next: recordLatencies(step.next) }
           : step;
     },

@@ -143,8 +143,8 @@ async function measureLevel(file, level) {
   const begin = cpuSeconds();
   const { committed } = observe(read.transactions);
   const prepared = cpuSeconds();
-  const { is } = decide(committed, levelNamed(level).level, 1e10);
-  console.log(JSON.stringify({ is, prepare: prepared - begin, decide: cpuSeconds() - prepared }));
+  const { kind } = decide(committed, levelNamed(level).level, 1e10);
+  console.log(JSON.stringify({ kind, prepare: prepared - begin, decide: cpuSeconds() - prepared }));
 }
 
 /** A strict serializable history: transactions take effect at one moment between invocation and completion, 20 at a time. */
@@ -235,9 +235,9 @@ function levels() {
       const lines = untimed.includes(shape) ? formatSessions(events) : events.map((event) => JSON.stringify(event));
       writeFileSync(file, lines.join("\n"));
       const runs = Array.from({ length: 5 }, () => JSON.parse(child("--level", file, shape.level).stdout));
-      const { is, prepare, decide } = runs.toSorted((a, b) => a.prepare + a.decide - b.prepare - b.decide)[2];
+      const { kind, prepare, decide } = runs.toSorted((a, b) => a.prepare + a.decide - b.prepare - b.decide)[2];
       const times = [prepare, decide, prepare + decide].map((seconds) => seconds.toFixed(2));
-      row(widths, [shape.name, is, ...times, shape.other]);
+      row(widths, [shape.name, kind, ...times, shape.other]);
     }
   } finally {
     rmSync(folder, { recursive: true });

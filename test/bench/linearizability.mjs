@@ -223,7 +223,7 @@ function checkStream(file) {
   const stream = new RegisterStream();
   const reader = new HistoryReader({ observer: stream });
   eachChunk(file, (chunk) => reader.push(chunk));
-  return reader.end().ok ? stream.finish().is : "no history";
+  return reader.end().ok ? stream.finish().kind : "no history";
 }
 
 function eachChunk(file, take) {

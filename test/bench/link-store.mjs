@@ -120,7 +120,7 @@ async function measureReferenceStore(flags, clientCounts) {
         pids: cluster.nodes.map(({ pid }) => pid),
         async dial(client) {
           const at = await cluster.dial(home(client), 2_000);
-          if (at.is !== "open") throw new Error(at.why);
+          if (at.kind !== "open") throw new Error(at.why);
           return {
             act: (n) => {
               const key = `k${(client + n) % KEYS}`;

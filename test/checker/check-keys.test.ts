@@ -26,7 +26,7 @@ test("keys checked separately give the same verdict as the whole history", () =>
     const history = pairEvents(events);
     const whole = checkLinearizable(history);
     const parts = splitHistory(history, {});
-    if (parts.is === "verdict") {
+    if (parts.kind === "verdict") {
       expect(parts.verdict).toEqual(whole);
       continue;
     }

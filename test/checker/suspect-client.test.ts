@@ -16,7 +16,7 @@ function findSuspicion(lines: string, options: Partial<JudgeOptions> = {}, initi
   const read = readHistory(events.map((event) => JSON.stringify(event)).join("\n"));
   if (!read.ok) throw new Error(JSON.stringify(read.problems));
   const common = { claims: ["linearizable"], plannedFaults: [], allowVacuous: true, convergenceTimeoutMs: 0 } as const;
-  const { status, verdicts } = judgeHistory(withInitial(read.history, { is: "value", value: initial }), {
+  const { status, verdicts } = judgeHistory(withInitial(read.history, { kind: "value", value: initial }), {
     ...common,
     ...options,
   });

@@ -39,7 +39,7 @@ test("a killed shard continues from its file, and the merged campaign contains e
   expect(half.report.problems).toContainEqual(expect.stringMatching(/^shard 2 of 2.* did not report$/));
 
   // As if it had been killed in the middle of a line.
-  appendFileSync(file, '{"is":"blo');
+  appendFileSync(file, '{"kind":"blo');
   for (const k of [1, 2]) expect((await campaign(...shard(k))).exitCode).toBe(1);
   const { exitCode, report } = await merge("results", "--html", "campaign.html");
   expect(exitCode).toBe(1);
@@ -92,7 +92,7 @@ test("a campaign passes only if its file is complete and intact, and its suite i
     return `${exitCode} ${report.problems.join("; ")}`;
   };
   expect(await judge(lines.slice(0, -1).join(""))).toMatch(/^2 .*stopped after 3 runs, before the end of its budget$/);
-  expect(await judge(`${whole}{"is":"beg`)).toMatch(/^2 .*before the end of its budget$/);
+  expect(await judge(`${whole}{"kind":"beg`)).toMatch(/^2 .*before the end of its budget$/);
   expect(await judge(lines.toSpliced(2, 1).join(""))).toMatch(/^2 .*line 3 is damaged/);
   expect(await judge(whole.replace('"tookMs"', '"tookMz"'))).toMatch(/^2 .*line 3 is damaged/);
   expect(await judge(whole.replace('"valid":1', '"valid":2'))).toMatch(/^2 .*line 3 is damaged/);

@@ -34,7 +34,7 @@ async function serve(answer: (socket: Socket, line: { id: number; op: string; ke
 
 async function open(address: { host: string; port: number }) {
   const opened = await ReplicaConnection.open(address, 20_000);
-  if (opened.is !== "open") throw new Error(opened.why);
+  if (opened.kind !== "open") throw new Error(opened.why);
   return opened.connection;
 }
 
@@ -54,7 +54,7 @@ test("replies are matched by id in any order", async () => {
 test("a closed port is unreachable: nothing was sent", async () => {
   const address = await serve(() => undefined);
   servers.pop()?.close();
-  expect(await ReplicaConnection.open(address, 20_000)).toMatchObject({ is: "unreachable" });
+  expect(await ReplicaConnection.open(address, 20_000)).toMatchObject({ kind: "unreachable" });
 });
 
 test("a node that accepts connections but does not reply is unreachable", async () => {
@@ -63,7 +63,7 @@ test("a node that accepts connections but does not reply is unreachable", async 
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as { port: number };
-  expect(await ReplicaConnection.open({ host: "127.0.0.1", port }, 50)).toMatchObject({ is: "unreachable" });
+  expect(await ReplicaConnection.open({ host: "127.0.0.1", port }, 50)).toMatchObject({ kind: "unreachable" });
 });
 
 test("a request without a reply times out, and a broken connection is a reset", async () => {

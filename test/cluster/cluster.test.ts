@@ -28,7 +28,7 @@ async function start(dir: string, nodes = ["n1", "n2", "n3"]): Promise<Cluster> 
 
 async function ask(cluster: Cluster, node: string, request: Parameters<ReplicaConnection["request"]>[0]) {
   const opened = await ReplicaConnection.open(cluster.addressOf(node), 20_000);
-  if (opened.is !== "open") throw new Error(opened.why);
+  if (opened.kind !== "open") throw new Error(opened.why);
   const answer = await opened.connection.request(request, 20_000);
   opened.connection.close();
   return answer;

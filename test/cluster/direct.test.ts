@@ -31,7 +31,7 @@ test("clients and peers connect directly, and no network faults are supported", 
     expect(cluster.system.network).toBeUndefined();
     for (const node of nodes) expect(cluster.addressOf(node)).toEqual(cluster.directAddressOf(node));
     const opened = await cluster.dial("n1", 20_000);
-    if (opened.is !== "open") throw new Error(opened.why);
+    if (opened.kind !== "open") throw new Error(opened.why);
     // One follower must acknowledge, so n1 has found n2.
     expect(await opened.connection.request({ op: "write", key: "k", value: 1 }, 20_000)).toMatchObject({ ok: true });
     opened.connection.close();

@@ -15,7 +15,7 @@ async function greet(target: Address | Duplex): Promise<string> {
   const opened = await (target instanceof Duplex
     ? ReplicaConnection.over(target, 5_000)
     : ReplicaConnection.open(target, 5_000));
-  if (opened.is !== "open") return opened.why;
+  if (opened.kind !== "open") return opened.why;
   opened.connection.close();
   return "hello";
 }

@@ -40,7 +40,7 @@ async function ask(cluster: Cluster, name: string, path: string, body?: object):
 
 async function inject(cluster: Cluster, fault: Fault) {
   const injected = await createInjector(cluster.system).inject(fault);
-  if (injected.is !== "done") throw new Error(injected.why);
+  if (injected.kind !== "done") throw new Error(injected.why);
   return injected;
 }
 

@@ -58,7 +58,7 @@ test.runIf(can)(
       const cut = await injector.inject({ f: "partition", shape: "leader", grudge });
       // One follower must acknowledge, but none is reachable.
       expect(await write()).not.toBe(200);
-      if (cut.is !== "done") throw new Error(cut.why);
+      if (cut.kind !== "done") throw new Error(cut.why);
       await cut.undo();
       expect((await cut.evidence()).effective).toBe(true);
       await expect.poll(write).toBe(200);

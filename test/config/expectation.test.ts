@@ -3,18 +3,18 @@ import { type Limit, parseExpectation } from "../../src/config/expectation.js";
 
 const limitOf = (text: string): Limit => {
   const parsed = parseExpectation(text);
-  if (parsed.is !== "limit") throw new Error(JSON.stringify(parsed));
+  if (parsed.kind !== "limit") throw new Error(JSON.stringify(parsed));
   return parsed;
 };
 
 test("the name of a claim is parsed as a claim", () => {
-  expect(parseExpectation(" linearizable ")).toEqual({ is: "claim", text: "linearizable", claim: "linearizable" });
-  expect(parseExpectation("bank")).toMatchObject({ is: "claim", claim: "bank" });
+  expect(parseExpectation(" linearizable ")).toEqual({ kind: "claim", text: "linearizable", claim: "linearizable" });
+  expect(parseExpectation("bank")).toMatchObject({ kind: "claim", claim: "bank" });
 });
 
 test("limits are parsed with unit, kind of operation and period", () => {
   expect(limitOf("p99 < 50ms during partition")).toEqual({
-    is: "limit",
+    kind: "limit",
     text: "p99 < 50ms during partition",
     metric: "p99",
     f: null,
@@ -49,6 +49,6 @@ test("other texts are rejected with the accepted form", () => {
     ["p99 < 1.2.3ms", "expected a time"],
   ] as const) {
     const parsed = parseExpectation(text);
-    expect(parsed.is === "problem" ? parsed.problem : parsed, text).toContain(why);
+    expect(parsed.kind === "problem" ? parsed.problem : parsed, text).toContain(why);
   }
 });

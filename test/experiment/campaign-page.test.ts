@@ -7,7 +7,7 @@ import { listKnownFailures, reportCampaign } from "../../src/experiment/campaign
 function shardOf(tests: readonly { readonly expected: "valid" | "invalid"; readonly invalid: number }[]): ShardFile {
   const header: CampaignHeader = {
     format: 2,
-    is: "shard",
+    kind: "shard",
     version: "1",
     program: { commit: null, sources: {}, programs: {}, host: "a" },
     startedAt: "2026-01-01T00:00:00Z",
@@ -18,7 +18,7 @@ function shardOf(tests: readonly { readonly expected: "valid" | "invalid"; reado
   const blocks = tests.map(({ invalid }, test): CampaignBlock => {
     const counts = { runs: 10, valid: 10 - invalid, invalid, vacuous: 0, unknown: 0, failed: 0 };
     const refuted: CampaignBlock["refuted"] = invalid === 0 ? {} : { linearizable: invalid };
-    return { is: "block", test, first: 0, ...counts, refuted, failures: [], error: null, costMs: 100, tookMs: 100 };
+    return { kind: "block", test, first: 0, ...counts, refuted, failures: [], error: null, costMs: 100, tookMs: 100 };
   });
   return {
     file: "results-1-of-1.jsonl",
@@ -69,7 +69,7 @@ test.each([
   ["invalid", "INVALID  1 known failure failed again."],
   ["unknown", "UNKNOWN"],
 ] as const)("a known failure whose run is now %s makes a campaign without violations %s", (status, start) => {
-  const known = [{ is: "known", test: "t0", checker: "linearizable", seed: 99, commit: null, status }] as const;
+  const known = [{ kind: "known", test: "t0", checker: "linearizable", seed: 99, commit: null, status }] as const;
   const report = reportCampaign([{ ...shardOf([{ expected: "valid", invalid: 0 }]), known }]);
   expect(formatCampaign(report).slice(0, start.length)).toBe(start);
   expect(listKnownFailures(report).map(({ seed }) => seed)).toEqual(status === "valid" ? [] : [99]);

@@ -36,7 +36,7 @@ test("a seed gives the same result regardless of earlier runs of the worker", as
   try {
     const results = [];
     for (const seed of [1, 2, 1]) results.push(await pool.simulate(job(seed, "4")));
-    const [first, other, again] = results.map((reply) => (reply.is === "done" ? reply.result : reply));
+    const [first, other, again] = results.map((reply) => (reply.kind === "done" ? reply.result : reply));
     expect(first).toMatchObject({ status: "invalid", violations: [{ checker: "linearizable" }] });
     expect(again).toEqual(first);
     expect(other).not.toEqual(first);
@@ -54,11 +54,11 @@ test("if a worker dies, its run fails, and another worker continues with the nex
     const next = pool.simulate(job(2));
     const [pid = 0] = await until("a worker has started", listWorkers, (found) => found.length === 1);
     process.kill(pid, "SIGKILL");
-    expect(await lost).toEqual({ is: "failed", error: "the worker process ended: SIGKILL" });
-    expect(await next).toMatchObject({ is: "done" });
+    expect(await lost).toEqual({ kind: "failed", error: "the worker process ended: SIGKILL" });
+    expect(await next).toMatchObject({ kind: "done" });
     const stopped = [pool.simulate(job(3, "10000")), pool.simulate(job(4))];
     await pool.close();
-    expect(await Promise.all(stopped)).toEqual([{ is: "stopped" }, { is: "stopped" }]);
+    expect(await Promise.all(stopped)).toEqual([{ kind: "stopped" }, { kind: "stopped" }]);
   } finally {
     await pool.close();
   }

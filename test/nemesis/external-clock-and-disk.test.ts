@@ -109,10 +109,10 @@ async function fileProgram(wrap: readonly string[], path: string): Promise<Progr
   };
 }
 
-type Done = Extract<InjectionResult, { is: "done" }>;
+type Done = Extract<InjectionResult, { kind: "done" }>;
 async function inject(target: Target, fault: Fault): Promise<Done> {
   const done = await createInjector({ targets: [target] }).inject(fault);
-  if (done.is !== "done") throw new Error(`${done.is}: ${done.why}`);
+  if (done.kind !== "done") throw new Error(`${done.kind}: ${done.why}`);
   return done;
 }
 
@@ -136,13 +136,13 @@ test.skipIf(noClock)("an external program reads the requested clock skew, and th
   const target: Target = { name: "n1", setClock: clock.setClock, readClock };
   await expectOffset(0);
   for (const offsetMs of [3_600_000, -86_400_000]) {
-    const done = await inject(target, { f: "clock", who: ["n1"], skew: { is: "bump", offsetMs } });
+    const done = await inject(target, { f: "clock", who: ["n1"], skew: { kind: "bump", offsetMs } });
     await expectOffset(offsetMs);
     await done.undo();
     expect(await done.evidence()).toMatchObject({ effective: true });
     await expectOffset(0);
   }
-  const strobe = { is: "strobe", offsetMs: 60_000, periodMs: 100 } as const;
+  const strobe = { kind: "strobe", offsetMs: 60_000, periodMs: 100 } as const;
   const jumps = await inject(target, { f: "clock", who: ["n1"], skew: strobe });
   const offsets = new Set<string>();
   await waitUntil(
@@ -150,7 +150,7 @@ test.skipIf(noClock)("an external program reads the requested clock skew, and th
     async () => offsets.add((await offset()).most > 30_000 ? "ahead" : "right").size === 2,
   );
   await jumps.undo();
-  const fast = await inject(target, { f: "clock", who: ["n1"], skew: { is: "rate", rate: 3 } });
+  const fast = await inject(target, { f: "clock", who: ["n1"], skew: { kind: "rate", rate: 3 } });
   const readTimes = async (): Promise<readonly [sentMs: number, clockMs: number, receivedMs: number]> => {
     const sentMs = performance.now();
     return [sentMs, await readClock(), performance.now()];
@@ -176,7 +176,7 @@ test.skipIf(noClock)("a clock fault is not effective if the program does not use
     setClock: clock.setClock,
     readClock: async () => Number(await node.ask("time")),
   };
-  const done = await inject(target, { f: "clock", who: ["n1"], skew: { is: "bump", offsetMs: 5_000 } });
+  const done = await inject(target, { f: "clock", who: ["n1"], skew: { kind: "bump", offsetMs: 5_000 } });
   await done.undo();
   expect(await done.evidence()).toMatchObject({ effective: false });
 });
@@ -211,11 +211,11 @@ test.skipIf(noCalls)(
     const all = async (): Promise<readonly string[]> => [await call("write"), await call("read"), await call("fsync")];
     expect(await all()).toEqual(["ok", "ok", "ok"]);
     const failures: readonly (readonly [DiskFailure, readonly string[]])[] = [
-      [{ is: "errors", on: "fsync" }, ["ok", "ok", "EIO"]],
-      [{ is: "errors", on: "read" }, ["ok", "EIO", "ok"]],
-      [{ is: "errors", on: "write" }, ["EIO", "ok", "ok"]],
-      [{ is: "full" }, ["ENOSPC", "ok", "ok"]],
-      [{ is: "read-only" }, ["EROFS", "ok", "ok"]],
+      [{ kind: "errors", on: "fsync" }, ["ok", "ok", "EIO"]],
+      [{ kind: "errors", on: "read" }, ["ok", "EIO", "ok"]],
+      [{ kind: "errors", on: "write" }, ["EIO", "ok", "ok"]],
+      [{ kind: "full" }, ["ENOSPC", "ok", "ok"]],
+      [{ kind: "read-only" }, ["EROFS", "ok", "ok"]],
     ];
     for (const [failure, answers] of failures) {
       await disk.setDisk(failure);
@@ -224,15 +224,15 @@ test.skipIf(noCalls)(
       await disk.setDisk(null);
       expect(await all()).toEqual(["ok", "ok", "ok"]);
     }
-    await disk.setDisk({ is: "errors", on: "fsync", probability: 0.5 });
+    await disk.setDisk({ kind: "errors", on: "fsync", probability: 0.5 });
     const some: string[] = [];
     for (let i = 0; i < 60; i++) some.push(await call("fsync"));
     const failed = some.filter((result) => result === "EIO").length;
     expect(failed).toBeGreaterThan(10);
     expect(failed).toBeLessThan(50);
-    await expect(disk.setDisk({ is: "slow", on: "fsync", delayMs: 1 })).rejects.toThrow("cannot make calls slow");
+    await expect(disk.setDisk({ kind: "slow", on: "fsync", delayMs: 1 })).rejects.toThrow("cannot make calls slow");
     // As if kvtest were killed now: the fault stays active.
-    await disk.setDisk({ is: "errors", on: "fsync" });
+    await disk.setDisk({ kind: "errors", on: "fsync" });
     journal.close();
     expect((await heal(file))?.broken).toEqual([]);
     expect(await call("fsync")).toBe("ok");
@@ -248,7 +248,7 @@ test.skipIf(noMount)(
     const node = await fileProgram([], join(path, "data"));
     expect(await node.ask("append")).toBe("ok");
     const target: Target = { name: "n1", ...disk };
-    const done = await inject(target, { f: "disk", who: ["n1"], failure: { is: "full" } });
+    const done = await inject(target, { f: "disk", who: ["n1"], failure: { kind: "full" } });
     expect(await node.ask("append")).toBe("ENOSPC");
     await done.undo();
     expect(await done.evidence()).toMatchObject({ effective: true });

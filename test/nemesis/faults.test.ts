@@ -28,9 +28,9 @@ async function startCluster(traffic = true): Promise<{ cluster: ExternalCluster;
   return { cluster, injector };
 }
 
-async function inject(injector: Injector, fault: Fault): Promise<Extract<InjectionResult, { is: "done" }>> {
+async function inject(injector: Injector, fault: Fault): Promise<Extract<InjectionResult, { kind: "done" }>> {
   const injected = await injector.inject(fault);
-  if (injected.is !== "done") throw new Error(`${injected.is}: ${injected.why}`);
+  if (injected.kind !== "done") throw new Error(`${injected.kind}: ${injected.why}`);
   return injected;
 }
 
@@ -38,7 +38,7 @@ const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout
 const link = { from: "n1", to: "n2" };
 
 /** Waits until the evidence matches. */
-const waitForEvidence = (injected: Extract<InjectionResult, { is: "done" }>, pattern: RegExp): Promise<void> =>
+const waitForEvidence = (injected: Extract<InjectionResult, { kind: "done" }>, pattern: RegExp): Promise<void> =>
   waitUntil(
     "the evidence matches",
     async () => (await injected.evidence()).evidence,
@@ -46,7 +46,7 @@ const waitForEvidence = (injected: Extract<InjectionResult, { is: "done" }>, pat
   );
 
 /** Undoes the fault twice, because an undo is idempotent, and returns its evidence. */
-async function undo(injected: Extract<InjectionResult, { is: "done" }>): Promise<string> {
+async function undo(injected: Extract<InjectionResult, { kind: "done" }>): Promise<string> {
   await injected.undo();
   await injected.undo();
   const { effective, evidence } = await injected.evidence();
@@ -257,7 +257,7 @@ test("throttling by quota and by priority works where permitted, and is reported
   const before = getPriority(cluster.pgid("n1"));
   for (const by of ["quota", "nice"] as const) {
     const injected = await injector.inject({ f: "starve", who: ["n1"], cpuShare: 0.2, by });
-    if (injected.is !== "done") {
+    if (injected.kind !== "done") {
       console.log(`skipped: ${by}: ${injected.why}`);
       expect(injected.why).toMatch(/needs root|cgroup/);
       continue;

@@ -20,9 +20,9 @@ test("there is an example of every kind of fault", () => {
 for (const fault of FAULTS) {
   test(`${fault.f}: without any effect, the fault is not reported as effective`, async () => {
     const injected = await createInjector(createNoOpSystem(network)).inject(fault);
-    if (injected.is !== "done") {
+    if (injected.kind !== "done") {
       expect(["damage", "wipe"]).toContain(fault.f);
-      expect(injected).toMatchObject({ is: "unsupported", why: `nothing to ${fault.f}` });
+      expect(injected).toMatchObject({ kind: "unsupported", why: `nothing to ${fault.f}` });
       return;
     }
     await injected.undo();

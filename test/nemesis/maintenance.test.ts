@@ -14,7 +14,7 @@ test("maintenance runs on one node after the other until the fault ends, also af
     },
   };
   const injected = await createInjector(system).inject({ f: "maintenance", who: ["n1", "n2"] });
-  if (injected.is !== "done") throw new Error(injected.why);
+  if (injected.kind !== "done") throw new Error(injected.why);
   await waitUntil("maintenance has run twice on each node", () => log.length >= 4);
   expect(log.slice(0, 4)).toEqual(["n1", "n2", "n1", "n2"]);
   await injected.undo();

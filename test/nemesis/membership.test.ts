@@ -21,7 +21,7 @@ test("a removed member rejoins, and an added one leaves again", async () => {
   ] as const) {
     const { system, members } = createSystem("n1", "n2");
     const injected = await createInjector(system).inject({ f, who: [who] });
-    if (injected.is !== "done") throw new Error(injected.why);
+    if (injected.kind !== "done") throw new Error(injected.why);
     expect([...members]).toEqual(during);
     await injected.undo();
     await injected.undo();
@@ -34,7 +34,9 @@ test("impossible membership changes are reported as unsupported", async () => {
   const { system } = createSystem("n1");
   expect(await createInjector(system).inject({ f: "remove", who: ["n9"] })).toMatchObject({ why: "n9: not a member" });
   expect(await createInjector(system).inject({ f: "add", who: ["n1"] })).toMatchObject({ why: "n1: already a member" });
-  expect(await createInjector({ targets: [] }).inject({ f: "add", who: ["n1"] })).toMatchObject({ is: "unsupported" });
+  expect(await createInjector({ targets: [] }).inject({ f: "add", who: ["n1"] })).toMatchObject({
+    kind: "unsupported",
+  });
 });
 
 test("revertAll adds removed members again", async () => {

@@ -21,7 +21,7 @@ test("the first follower that can be promoted becomes the leader, and stays lead
   const system = createSystem("n1");
   const injector = createInjector(system);
   const injected = await injector.inject({ f: "promote", who: ["n1", "n3", "n2"] });
-  if (injected.is !== "done") throw new Error(injected.why);
+  if (injected.kind !== "done") throw new Error(injected.why);
   expect(injected.value).toEqual({ nodes: ["n2"], before: "n1" });
   await injected.undo();
   expect(await injector.revertAll()).toEqual([]);
@@ -38,7 +38,7 @@ test("the evidence waits for a late leader change, and a promotion without one i
     let calls = 0;
     const slow: System = { ...system, leader: async () => (calls++ > oldReplies ? "n2" : "n1") };
     const injected = await createInjector(slow).inject({ f: "promote", who: ["n2"] });
-    if (injected.is !== "done") throw new Error(injected.why);
+    if (injected.kind !== "done") throw new Error(injected.why);
     expect(await injected.evidence()).toEqual({
       effective: last === "n2",
       evidence: `leader was n1, then ${last}`,
@@ -49,13 +49,13 @@ test("the evidence waits for a late leader change, and a promotion without one i
 test("impossible promotions are reported as unsupported, and change nothing", async () => {
   const system = createSystem("n1");
   expect(await createInjector(system).inject({ f: "promote", who: ["n1", "n3"] })).toEqual({
-    is: "unsupported",
+    kind: "unsupported",
     why: "n1 already leads; n3 cannot lead",
   });
   expect(system.current).toBe("n1");
   const without: System = { targets: [], leader: async () => "n1" };
   expect(await createInjector(without).inject({ f: "promote", who: ["n2"] })).toEqual({
-    is: "unsupported",
+    kind: "unsupported",
     why: "the system cannot change its leader",
   });
 });

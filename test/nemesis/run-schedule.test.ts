@@ -260,7 +260,7 @@ test("revertAll reports what it cannot revert, and reverts everything else", asy
   };
   const injector = createInjector(system, { operationTimeoutMs: 5_000 });
   for (const fault of [partition, { f: "kill", who: ["n2", "n3"] }] satisfies Fault[])
-    expect((await injector.inject(fault)).is).toBe("done");
+    expect((await injector.inject(fault)).kind).toBe("done");
   expect((await injector.revertAll()).map(({ message }) => message)).toEqual(["start of n2 took longer than 5000 ms"]);
   expect(await n3!.state()).toBe("running");
   await n2!.start();
@@ -280,7 +280,7 @@ test("a fault that fails half-way is reverted", async () => {
   };
   const injector = createInjector({ ...cluster.system, network });
   const injected = await injector.inject(partition);
-  expect(injected).toEqual({ is: "failed", why: "n3 cannot be cut" });
+  expect(injected).toEqual({ kind: "failed", why: "n3 cannot be cut" });
   await expectRecovered(cluster);
   expect(await injector.revertAll()).toEqual([]);
 });
@@ -291,7 +291,7 @@ test("overlapping partitions and pauses compose: ending one keeps what the other
   const faults: Fault[] = [partition, { f: "partition", shape: "one", grudge: isolate("n2", nodes) }];
   const [first, second] = await Promise.all(faults.map((fault) => injector.inject(fault)));
   const [firstPause, secondPause] = await Promise.all([1, 2].map(() => injector.inject({ f: "pause", who: ["n3"] })));
-  if (first?.is !== "done" || second?.is !== "done" || firstPause?.is !== "done" || secondPause?.is !== "done")
+  if (first?.kind !== "done" || second?.kind !== "done" || firstPause?.kind !== "done" || secondPause?.kind !== "done")
     throw new Error("not injected");
   const held = async (from: string, to: string): Promise<number> =>
     (await cluster.links.counters()).find((link) => link.from === from && link.to === to)!.heldBytes;
@@ -310,7 +310,7 @@ test("a node killed while it is paused is paused again after its restart, until 
   const injector = createInjector(cluster.system);
   const pause = await injector.inject({ f: "pause", who: ["n1"] });
   const kill = await injector.inject({ f: "kill", who: ["n1"] });
-  if (pause.is !== "done" || kill.is !== "done") throw new Error("not injected");
+  if (pause.kind !== "done" || kill.kind !== "done") throw new Error("not injected");
   expect(await cluster.system.targets[0]!.state()).toBe("gone");
   await kill.undo();
   await waitUntil("it is paused again", async () => (await cluster.system.targets[0]!.state()) === "stopped");
@@ -337,9 +337,12 @@ test("nodes that cannot be restarted are not killed", async () => {
   let kills = 0;
   const kill = async (): Promise<void> => void (kills += 1);
   const injected = await createInjector({ targets: [{ name: "n1", kill }] }).inject({ f: "kill", who: ["n1"] });
-  expect(injected).toEqual({ is: "unsupported", why: 'n1 does not support "start", so the fault could not be undone' });
+  expect(injected).toEqual({
+    kind: "unsupported",
+    why: 'n1 does not support "start", so the fault could not be undone',
+  });
   expect(kills).toBe(0);
-  expect(await createInjector({ targets: [] }).inject(partition)).toMatchObject({ is: "unsupported" });
+  expect(await createInjector({ targets: [] }).inject(partition)).toMatchObject({ kind: "unsupported" });
 });
 
 test("a fault that waits for an election begins when the leader changes, and lasts from then on", async () => {

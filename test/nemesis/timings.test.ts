@@ -114,7 +114,7 @@ test("clock and CPU faults prefer nodes that are neither paused nor stopped by a
     });
     for (const a of faults.filter(({ fault }) => fault.f === "clock" || fault.f === "starve"))
       for (const b of faults.filter(({ fault }) => fault.f === "disk" || fault.f === "pause")) {
-        if (!overlap(a, b) || (b.fault.f === "disk" && b.fault.failure.is === "slow")) continue;
+        if (!overlap(a, b) || (b.fault.f === "disk" && b.fault.failure.kind === "slow")) continue;
         others += 1;
         if ((affectedNodes(a.fault) ?? []).some((node) => affectedNodes(b.fault)?.includes(node))) met += 1;
       }
@@ -254,9 +254,9 @@ test("each kind of problem is reported with its location, unknown fields include
   const bad = [
     { f: "bandwidth", links: [{ from: "n1", to: "n2" }], bytesPerSecond: 0 },
     { f: "packet", links: [{ from: "n1", to: "n2" }], effects: { loss: 2 } },
-    { f: "clock", who: ["n1"], skew: { is: "bump" } },
-    { f: "disk", who: ["n1"], failure: { is: "slow", on: "read", delayMs: 1 } },
-    { f: "damage", who: ["n1"], damage: { is: "burn" } },
+    { f: "clock", who: ["n1"], skew: { kind: "bump" } },
+    { f: "disk", who: ["n1"], failure: { kind: "slow", on: "read", delayMs: 1 } },
+    { f: "damage", who: ["n1"], damage: { kind: "burn" } },
     { f: "starve", who: ["n1"], cpuShare: 1 },
     { f: "kill", who: ["n1"], for: 3 },
     { f: "partition", shape: "one", grudge: { n1: ["n2"] }, mode: "bend", flap: { onMs: 0, offMs: 1 } },
@@ -270,7 +270,7 @@ test("each kind of problem is reported with its location, unknown fields include
     "faults[1].fault.effects.loss: 2 is not a number from 0 to 1",
     "faults[2].fault.skew.offsetMs: missing (expected a number of ms)",
     'faults[3].fault.failure.on: "read" is not one of write, fsync',
-    'faults[4].fault.damage.is: "burn" is not one of lose-unsynced, torn, flip, truncate',
+    'faults[4].fault.damage.kind: "burn" is not one of lose-unsynced, torn, flip, truncate',
     "faults[5].fault.cpuShare: 1 is not a number from 0.001 to 0.999",
     "faults[6].fault.for: unknown field (expected who, signal)",
     'faults[7].fault.mode: "bend" is not one of drop, refuse, reset, hang, half-open',

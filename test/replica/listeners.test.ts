@@ -144,7 +144,7 @@ describe("TCP", () => {
 
   test("an unknown node cannot connect as a peer", async () => {
     const c = connectClient();
-    c.socket.write('{"peer":"n9"}\n{"is":"replicate","entries":[{"key":"forged","version":99,"value":1}]}\n');
+    c.socket.write('{"peer":"n9"}\n{"kind":"replicate","entries":[{"key":"forged","version":99,"value":1}]}\n');
     await once(c.socket, "end");
     expect(c.stray[0]).toMatchObject({ error: "bad-request", message: '"n9" is not a peer of this node' });
     expect(await connectClient().read("forged")).toEqual({ ok: true, value: null });

@@ -10,14 +10,14 @@ import type { Json } from "../../src/replica/protocol/wire.js";
 /** Persists every write, then notifies a peer and the client. Replies to reads immediately. */
 class PlainCore implements Core {
   step(input: Input): readonly Effect[] {
-    if (input.is === "timer") return [{ is: "send", to: "peer", message: `timer ${input.name}` }];
-    if (input.is !== "request") return [];
+    if (input.kind === "timer") return [{ kind: "send", to: "peer", message: `timer ${input.name}` }];
+    if (input.kind !== "request") return [];
     const { id, request } = input;
-    const reply: Effect = { is: "reply", id, reply: { ok: true, value: id } };
+    const reply: Effect = { kind: "reply", id, reply: { ok: true, value: id } };
     if (request.op === "read") return [reply];
-    if (request.op !== "write") return [{ is: "timer", name: "t", afterMs: 5 }];
+    if (request.op !== "write") return [{ kind: "timer", name: "t", afterMs: 5 }];
     const entry = request.value;
-    return [{ is: "persist", entry }, { is: "send", to: "peer", message: entry }, reply];
+    return [{ kind: "persist", entry }, { kind: "send", to: "peer", message: entry }, reply];
   }
 }
 

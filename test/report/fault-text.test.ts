@@ -30,24 +30,24 @@ const DESCRIPTIONS: readonly (readonly [Fault, string])[] = [
   [{ f: "crash-loop", who, upMs: 300, downMs: 160 }, "SIGKILL n1 and n2 repeatedly: 300 ms up, 160 ms down"],
   [{ f: "rolling", who, downMs: 200, gapMs: 100 }, "SIGTERM n1 and n2 one by one: 200 ms down, 100 ms in between"],
   [{ f: "starve", who, cpuShare: 0.2 }, "n1 and n2 limited to 20 % of a CPU (by stop)"],
-  [{ f: "clock", who, skew: { is: "bump", offsetMs: -5_000 } }, "clock of n1 and n2 set 5,000 ms back"],
+  [{ f: "clock", who, skew: { kind: "bump", offsetMs: -5_000 } }, "clock of n1 and n2 set 5,000 ms back"],
   [
-    { f: "clock", who, skew: { is: "strobe", offsetMs: 40, periodMs: 10 } },
+    { f: "clock", who, skew: { kind: "strobe", offsetMs: 40, periodMs: 10 } },
     "clock of n1 and n2 jumps 40 ms ahead and back every 10 ms",
   ],
-  [{ f: "clock", who, skew: { is: "rate", rate: 1.05 } }, "clock of n1 and n2 runs 1.05 times as fast"],
-  [{ f: "disk", who, failure: { is: "full" } }, "disk of n1 and n2 full"],
-  [{ f: "disk", who, failure: { is: "read-only" } }, "disk of n1 and n2 read-only"],
+  [{ f: "clock", who, skew: { kind: "rate", rate: 1.05 } }, "clock of n1 and n2 runs 1.05 times as fast"],
+  [{ f: "disk", who, failure: { kind: "full" } }, "disk of n1 and n2 full"],
+  [{ f: "disk", who, failure: { kind: "read-only" } }, "disk of n1 and n2 read-only"],
   [
-    { f: "disk", who, failure: { is: "errors", on: "fsync", probability: 0.5 } },
+    { f: "disk", who, failure: { kind: "errors", on: "fsync", probability: 0.5 } },
     "disk of n1 and n2 fails 50 % of its fsyncs",
   ],
   [
-    { f: "disk", who, failure: { is: "slow", on: "write", delayMs: 40 } },
+    { f: "disk", who, failure: { kind: "slow", on: "write", delayMs: 40 } },
     "disk of n1 and n2 takes 40 ms longer for every write",
   ],
-  [{ f: "damage", who, damage: { is: "torn" } }, "SIGKILL n1 and n2, last write torn"],
-  [{ f: "damage", who, damage: { is: "flip", bits: 3 } }, "SIGKILL n1 and n2, 3 bits flipped"],
+  [{ f: "damage", who, damage: { kind: "torn" } }, "SIGKILL n1 and n2, last write torn"],
+  [{ f: "damage", who, damage: { kind: "flip", bits: 3 } }, "SIGKILL n1 and n2, 3 bits flipped"],
   [{ f: "wipe", who }, "SIGKILL n1 and n2, data deleted"],
   [{ f: "remove", who }, "n1 and n2 removed from the cluster"],
   [{ f: "add", who }, "n1 and n2 added to the cluster"],
@@ -67,7 +67,7 @@ test("every kind of fault is described, with the same text for the plan and the 
 });
 
 test("the description includes skipped nodes, the leader and changes of files", () => {
-  const record = { nodes: ["n1"], leader: "n1", skipped: ["n2 is gone already"], damage: { is: "torn" } };
+  const record = { nodes: ["n1"], leader: "n1", skipped: ["n2 is gone already"], damage: { kind: "torn" } };
   expect(describeRecordedFault("damage", { ...record, done: ["n1: 4 bytes of log"] })).toBe(
     "SIGKILL n1, last write torn; n1: 4 bytes of log; n1 was the leader; skipped: n2 is gone already",
   );
@@ -78,7 +78,7 @@ test("the description includes skipped nodes, the leader and changes of files", 
 
 test("an unknown kind is described by its fields", () => {
   expect(describeRecordedFault("melt", { nodes: ["n1"], celsius: 90 })).toBe("nodes: n1; celsius: 90");
-  expect(describeRecordedFault("clock", { nodes: ["n1"], skew: { is: "sideways" } })).toMatch(
+  expect(describeRecordedFault("clock", { nodes: ["n1"], skew: { kind: "sideways" } })).toMatch(
     /^nodes: n1; skew: .*sideways/,
   );
 });

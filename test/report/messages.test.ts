@@ -52,18 +52,18 @@ const reply = (operation: number, at: number, value: unknown, node = "n1"): Reco
 const MESSAGES: readonly RecordedMessage[] = [
   message("n1", "n2", 1, { peer: "n1" }),
   request(10, 10, { op: "write", key: "x", value: 7 }),
-  message("n1", "n2", 11, { is: "store", op: 5, key: "x", state: { value: 7 } }, { arrived: 500 * MS }),
-  message("n1", "n3", 11, { is: "store", op: 5, key: "x", state: { value: 7 } }, { arrived: null }),
-  message("n1", "n3", 11, { is: "store", op: 6, key: "y", state: { value: 7 } }),
+  message("n1", "n2", 11, { kind: "store", op: 5, key: "x", state: { value: 7 } }, { arrived: 500 * MS }),
+  message("n1", "n3", 11, { kind: "store", op: 5, key: "x", state: { value: 7 } }, { arrived: null }),
+  message("n1", "n3", 11, { kind: "store", op: 6, key: "y", state: { value: 7 } }),
   reply(10, 11.5, null),
   // The same request at the same time, by another client.
   request(12, 10, { op: "write", key: "x", value: 7 }),
   reply(12, 11.7, null),
   request(20, 20, { op: "read", key: "x" }, "n2"),
   reply(20, 21, null, "n2"),
-  message("n2", "n1", 21.5, { is: "stored", op: 5 }),
-  message("n3", "n1", 21.5, { is: "stored", op: 6 }),
-  message("n1", "n2", 900, { is: "store", op: 9, key: "x", state: { value: 8 } }),
+  message("n2", "n1", 21.5, { kind: "stored", op: 5 }),
+  message("n3", "n1", 21.5, { kind: "stored", op: 6 }),
+  message("n1", "n2", 900, { kind: "store", op: 9, key: "x", state: { value: 8 } }),
 ];
 
 test("the list contains the requests and replies of the operations, and messages between nodes about their key", () => {
@@ -94,7 +94,7 @@ test("there is no list if no request of the operations was recorded", () => {
 
 test("a long list is reduced to messages with values of the operations, and the latest others", () => {
   const noise = Array.from({ length: 200 }, (_, i) =>
-    message("n1", "n2", 12 + i / 100, { is: "store", op: 100 + i, key: "x", state: { value: 1000 + i } }),
+    message("n1", "n2", 12 + i / 100, { kind: "store", op: 100 + i, key: "x", state: { value: 1000 + i } }),
   );
   const exchange = listMessages(COUNTEREXAMPLE, [...MESSAGES.slice(0, 7), ...noise, ...MESSAGES.slice(7)]);
   const labels = exchange?.messages.map(({ label }) => label) ?? [];
@@ -117,17 +117,17 @@ const label = (body: unknown, key: string | null = "x"): string => labelMessage(
 test("a message is labelled with its type and value, a truncated one with its type, and an invalid one with its size", () => {
   expect(label({ id: 1, op: "cas", key: "x", from: 1, to: 2 })).toBe("cas 1 → 2");
   expect(label({ id: 1, ok: false, error: "no-quorum", message: "" })).toBe("no-quorum");
-  expect(label({ is: "ack", acks: [["x", 3]] })).toBe("ack");
+  expect(label({ kind: "ack", acks: [["x", 3]] })).toBe("ack");
   const entries = [
     { key: "y", version: 1, value: 5 },
     { key: "x", version: 2, value: 6 },
   ];
-  expect(label({ is: "replicate", entries })).toBe("replicate 6");
-  expect(label({ is: "fetched", op: 1, held: { version: [1, "n1"], value: null } })).toBe("fetched nothing");
-  expect(label({ is: "replicate", entries: [{ key: "x", value: [1, 2, 3, 4, 5, 6] }] })).toBe("replicate […,6]");
-  expect(label(`{"is":"replicate","entries":[{"key":"x","val`)).toBe("replicate");
+  expect(label({ kind: "replicate", entries })).toBe("replicate 6");
+  expect(label({ kind: "fetched", op: 1, held: { version: [1, "n1"], value: null } })).toBe("fetched nothing");
+  expect(label({ kind: "replicate", entries: [{ key: "x", value: [1, 2, 3, 4, 5, 6] }] })).toBe("replicate […,6]");
+  expect(label(`{"kind":"replicate","entries":[{"key":"x","val`)).toBe("replicate");
   expect(label("HTTP/1.1 200 OK")).toBe("15 bytes");
-  expect(label({ is: HOSTILE })).toHaveLength(22);
+  expect(label({ kind: HOSTILE })).toHaveLength(22);
 });
 
 const query = { operation: 10, key: "x", value: 7, to: "n2", isUnique: () => true };

@@ -91,7 +91,7 @@ const message = (from: string, to: string, sent: number, arrived: number, text: 
 });
 const REQUEST = message("clients", "n1", 10.5, 10.5, { id: 1, operation: 2, op: "write", key: "x", value: 1 });
 const held = (to: string): RecordedMessage =>
-  message("n1", to, 11, 900, { is: "replicate", entries: [{ key: "x", version: 2, value: 1 }] });
+  message("n1", to, 11, 900, { kind: "replicate", entries: [{ key: "x", version: 2, value: 1 }] });
 
 test("a stale read names the reader, the writer, and the partition that held the message", () => {
   const input = inputOf(historyOf(STALE, CUT), [REQUEST, held("n3")]);
@@ -110,7 +110,7 @@ test("a stale read names the reader, the writer, and the partition that held the
     missed: { operation: 2, client: 1, node: "n1", value: 1 },
     delivery: { from: "n1", to: "n3", sent: 11 * MS, arrived: 900 * MS, fault: { id: "f1", kind: "partition" } },
   });
-  expect(first?.picture.is).toBe("path");
+  expect(first?.picture.kind).toBe("path");
 });
 
 test("without that message, the fault is only described as active", () => {

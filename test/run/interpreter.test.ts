@@ -18,10 +18,10 @@ function writes(count: number, everyNs = 0, n = 0): Generator {
   const self: Generator = {
     next(context: GeneratorContext): GeneratorStep {
       const process = context.free[0];
-      if (n >= count) return { is: "done" };
-      if (process === undefined) return { is: "pending", until: null };
+      if (n >= count) return { kind: "done" };
+      if (process === undefined) return { kind: "pending", until: null };
       const op: Invocation = { process, f: "write", key: "k", value: n, time: n * everyNs };
-      return { is: "op", op, next: writes(count, everyNs, n + 1) };
+      return { kind: "op", op, next: writes(count, everyNs, n + 1) };
     },
     update: () => self,
   };
@@ -146,7 +146,7 @@ test("after an abort no operation is invoked, and open operations are awaited", 
 
 test("a generator that uses a busy process causes an error", async () => {
   const busy: Generator = {
-    next: () => ({ is: "op", op: { process: 0, f: "read", key: "k", value: null, time: 0 }, next: busy }),
+    next: () => ({ kind: "op", op: { process: 0, f: "read", key: "k", value: null, time: 0 }, next: busy }),
     update: () => busy,
   };
   await expect(

@@ -27,7 +27,7 @@ test("a request names its operation, and its reply belongs to the same one", asy
   const messages = [
     link("clients", "n1", 1, '{"id":2,"operation":40,"op":"txn","ops":[["r","x"'),
     link("clients", "n1", 2, '{"id":2,"operation":41,"op":"txn","ops":[["r","x"'),
-    link("n1", "n2", 3, '{"is":"replicate","entries":[]}'),
+    link("n1", "n2", 3, '{"kind":"replicate","entries":[]}'),
     link("n1", "clients", 2, '{"id":2,"ok":true,"value":[["r","x"'),
     link("n1", "clients", 1, '{"id":2,"ok":false,"error":"conflict"}'),
     link("n1", "clients", 1, '{"id":1,"ok":true,"value":null}'),

@@ -10,20 +10,20 @@ const commandOf = (line: string): unknown => {
 };
 
 test("values are parsed as JSON if possible, and are plain text otherwise", () => {
-  expect(commandOf("put x 1")).toEqual({ is: "put", key: "x", value: 1 });
-  expect(commandOf('put x {"a": [1, 2]}')).toEqual({ is: "put", key: "x", value: { a: [1, 2] } });
-  expect(commandOf("put x hello there")).toEqual({ is: "put", key: "x", value: "hello there" });
-  expect(commandOf('cas x {"a": 1} "two words"')).toEqual({ is: "cas", key: "x", from: { a: 1 }, to: "two words" });
+  expect(commandOf("put x 1")).toEqual({ kind: "put", key: "x", value: 1 });
+  expect(commandOf('put x {"a": [1, 2]}')).toEqual({ kind: "put", key: "x", value: { a: [1, 2] } });
+  expect(commandOf("put x hello there")).toEqual({ kind: "put", key: "x", value: "hello there" });
+  expect(commandOf('cas x {"a": 1} "two words"')).toEqual({ kind: "cas", key: "x", from: { a: 1 }, to: "two words" });
 });
 
 test("nodes that a partition does not name form a separate group", () => {
-  expect(commandOf("partition n1,n2 | n3")).toEqual({ is: "partition", groups: [["n1", "n2"], ["n3"]] });
-  expect(commandOf("partition n1")).toEqual({ is: "partition", groups: [["n1"], ["n2", "n3"]] });
-  expect(commandOf("partition n1 | n2")).toEqual({ is: "partition", groups: [["n1"], ["n2"], ["n3"]] });
+  expect(commandOf("partition n1,n2 | n3")).toEqual({ kind: "partition", groups: [["n1", "n2"], ["n3"]] });
+  expect(commandOf("partition n1")).toEqual({ kind: "partition", groups: [["n1"], ["n2", "n3"]] });
+  expect(commandOf("partition n1 | n2")).toEqual({ kind: "partition", groups: [["n1"], ["n2"], ["n3"]] });
 });
 
 test("empty lines and comments are ignored", () => {
-  for (const line of ["", "   ", "# put x 1"]) expect(commandOf(line)).toEqual({ is: "nothing" });
+  for (const line of ["", "   ", "# put x 1"]) expect(commandOf(line)).toEqual({ kind: "nothing" });
 });
 
 test("invalid lines are explained", () => {

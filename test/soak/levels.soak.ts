@@ -31,12 +31,12 @@ test.each(cases)("%s: 2,000 histories of a store with %s transactions", (workloa
 });
 
 /** Seven transactions of three clients on two keys can have every anomaly, and the axioms can still be evaluated. */
-function* simulatedHistories(workload: TransactionWorkload, is: TxnAnomaly, count: number): Iterable<TxnHistory> {
+function* simulatedHistories(workload: TransactionWorkload, kind: TxnAnomaly, count: number): Iterable<TxnHistory> {
   for (let seed = SEED; seed < SEED + count; seed++) {
     const parsed = parseRunFlags({ workload, keyCount: "2", keyDist: "uniform" }, seed);
     if (!parsed.ok) throw new Error(parsed.problems.join("; "));
     const { main, mapping } = createWorkload(parsed.value.workload, { seed, concurrency: 3 });
-    const store = transactionalStore({ seed, mapping: mapping!, lost: 0.03, anomaly: { is, share: 0.3 } });
+    const store = transactionalStore({ seed, mapping: mapping!, lost: 0.03, anomaly: { kind, share: 0.3 } });
     yield fromEvents(simulateHistory(limit(7, main), store, { concurrency: 3 }), workload);
   }
 }

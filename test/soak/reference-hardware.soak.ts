@@ -51,14 +51,14 @@ const write = (cluster: Cluster, value: number): Promise<{ ok?: boolean }> =>
   ask(cluster, "/write", { key: "k", value });
 const read = async (cluster: Cluster): Promise<unknown> => (await ask(cluster, "/read?key=k")).value;
 
-async function inject(injector: Injector, fault: Fault): Promise<Extract<InjectionResult, { is: "done" }>> {
+async function inject(injector: Injector, fault: Fault): Promise<Extract<InjectionResult, { kind: "done" }>> {
   const injected = await injector.inject(fault);
-  if (injected.is !== "done") throw new Error(`${injected.is}: ${injected.why}`);
+  if (injected.kind !== "done") throw new Error(`${injected.kind}: ${injected.why}`);
   return injected;
 }
 
 /** Undoes the fault twice, because an undo is idempotent, and returns its evidence. */
-async function undo(injected: Extract<InjectionResult, { is: "done" }>): Promise<string> {
+async function undo(injected: Extract<InjectionResult, { kind: "done" }>): Promise<string> {
   await injected.undo();
   await injected.undo();
   const { effective, evidence } = await injected.evidence();
@@ -84,7 +84,7 @@ async function expectOffset(cluster: Cluster, wantedMs: number, slackMs: number)
 test("a bump changes the node's clock until the fault ends", async () => {
   const { cluster, injector } = await start();
   for (const offsetMs of [5_000, -60_000]) {
-    const injected = await inject(injector, { f: "clock", who: ["n1"], skew: { is: "bump", offsetMs } });
+    const injected = await inject(injector, { f: "clock", who: ["n1"], skew: { kind: "bump", offsetMs } });
     await expectOffset(cluster, offsetMs, 100);
     expect(await undo(injected)).toMatch(/^n1's clock was [\d]+ ms (ahead|behind), then \d{1,3} ms/);
     await expectOffset(cluster, 0, 100);
@@ -107,14 +107,14 @@ test("a strobe alternates between two offsets, and a rate makes the clock drift"
   const strobe = await inject(injector, {
     f: "clock",
     who: ["n1"],
-    skew: { is: "strobe", offsetMs: 9_000, periodMs: 100 },
+    skew: { kind: "strobe", offsetMs: 9_000, periodMs: 100 },
   });
   const offsets = new Set<string>();
   for (let i = 0; i < 400 && offsets.size < 2; i++)
     offsets.add((await offset(cluster)).most > 4_500 ? "ahead" : "right");
   expect(offsets.size).toBe(2);
   expect(await undo(strobe)).toMatch(/[1-9]\d* times$/);
-  const rate = await inject(injector, { f: "clock", who: ["n1"], skew: { is: "rate", rate: 3 } });
+  const rate = await inject(injector, { f: "clock", who: ["n1"], skew: { kind: "rate", rate: 3 } });
   await sleep(600);
   const first = await offset(cluster);
   await sleep(600);
@@ -127,10 +127,10 @@ test("a full, read-only or failing disk ends the node, which restarts after the 
   const { cluster, injector } = await start();
   expect(await write(cluster, 1)).toMatchObject({ ok: true });
   const failures: readonly DiskFailure[] = [
-    { is: "full" },
-    { is: "read-only" },
-    { is: "errors", on: "fsync" },
-    { is: "errors", on: "write", probability: 0.9 },
+    { kind: "full" },
+    { kind: "read-only" },
+    { kind: "errors", on: "fsync" },
+    { kind: "errors", on: "write", probability: 0.9 },
   ];
   for (const failure of failures) {
     const injected = await inject(injector, { f: "disk", who: ["n1"], failure });
@@ -149,7 +149,7 @@ test("a slow fsync delays writes but not reads", async () => {
   const injected = await inject(injector, {
     f: "disk",
     who: ["n1"],
-    failure: { is: "slow", on: "fsync", delayMs: 200 },
+    failure: { kind: "slow", on: "fsync", delayMs: 200 },
   });
   const startMs = performance.now();
   expect(await write(cluster, 1)).toMatchObject({ ok: true });
@@ -160,26 +160,26 @@ test("a slow fsync delays writes but not reads", async () => {
 test("synced writes survive the loss of unsynced ones, and a torn write is removed", async () => {
   const { cluster, injector, log } = await start();
   expect(await write(cluster, 1)).toMatchObject({ ok: true });
-  const lost = await injector.inject({ f: "damage", who: ["n1"], damage: { is: "lose-unsynced" } });
-  expect(lost).toMatchObject({ is: "unsupported", why: "nothing to damage" });
+  const lost = await injector.inject({ f: "damage", who: ["n1"], damage: { kind: "lose-unsynced" } });
+  expect(lost).toMatchObject({ kind: "unsupported", why: "nothing to damage" });
   expect(await read(cluster)).toBe(1);
 
   // A write that waits for its fsync is in the file, but not acknowledged.
   const slow = await inject(injector, {
     f: "disk",
     who: ["n1"],
-    failure: { is: "slow", on: "fsync", delayMs: 20_000 },
+    failure: { kind: "slow", on: "fsync", delayMs: 20_000 },
   });
   const before = statSync(log).size;
   const unacknowledged = write(cluster, 2).catch(() => null);
   for (let i = 0; i < 1000 && statSync(log).size === before; i++) await sleep(10);
-  const crash = await inject(injector, { f: "damage", who: ["n1"], damage: { is: "lose-unsynced" } });
+  const crash = await inject(injector, { f: "damage", who: ["n1"], damage: { kind: "lose-unsynced" } });
   expect(await unacknowledged).toBe(null);
   expect(await undo(crash)).toContain("which were not synced, restarted with the remaining data");
   expect(await read(cluster)).toBe(1);
   await slow.undo();
 
-  const torn = await inject(injector, { f: "damage", who: ["n1"], damage: { is: "torn" } });
+  const torn = await inject(injector, { f: "damage", who: ["n1"], damage: { kind: "torn" } });
   expect(await undo(torn)).toMatch(/appended \d+ bytes of an incomplete write, restarted with the remaining data$/);
   expect(await read(cluster)).toBe(1);
 });
@@ -188,7 +188,7 @@ test("a node rejects a log that is damaged in the middle, and its files are rest
   const { cluster, injector, log } = await start();
   for (let i = 1; i <= 20; i++) await write(cluster, i);
   const before = readFileSync(log, "utf8");
-  const injected = await inject(injector, { f: "damage", who: ["n1"], damage: { is: "flip", bits: 40 } });
+  const injected = await inject(injector, { f: "damage", who: ["n1"], damage: { kind: "flip", bits: 40 } });
   expect(await cluster.nodes[0]!.state()).toBe("gone");
   expect(await undo(injected)).toMatch(/flipped 40 bits at byte .*, did not start: /);
   // The node appends a record at every start.
@@ -199,7 +199,7 @@ test("a node rejects a log that is damaged in the middle, and its files are rest
 test("a node starts with a truncated log or wiped disk, without the acknowledged writes", async () => {
   const { cluster, injector } = await start();
   for (let i = 1; i <= 5; i++) await write(cluster, i);
-  const damage: Damage = { is: "truncate", bytes: 60 };
+  const damage: Damage = { kind: "truncate", bytes: 60 };
   const truncated = await inject(injector, { f: "damage", who: ["n1"], damage });
   expect(await undo(truncated)).toMatch(/truncated the last 60 of \d+ used bytes, restarted with the remaining data$/);
   expect([1, 2, 3, 4]).toContain(await read(cluster));

@@ -57,7 +57,7 @@ test("a suite in YAML is parsed, and its tests override the common flags", async
       expected: "invalid",
       isSeeded: true,
       test: { seed: 7, nemesis: { faults: ["partition", "kill"] } },
-      expect: [{ is: "claim" }, { is: "limit", during: "partition" }],
+      expect: [{ kind: "claim" }, { kind: "limit", during: "partition" }],
     },
   ]);
   expect([lineOf(0), lineOf(1)]).toEqual([5, 6]);

@@ -39,7 +39,7 @@ test("generateOps: all free processes are used", () => {
   const turns = [0, 0, 0, 0];
   for (let i = 0; i < 4000; i++) {
     const step = generator.next(at(0, free, free));
-    if (step.is !== "op") throw new Error(step.is);
+    if (step.kind !== "op") throw new Error(step.kind);
     turns[step.op.process]!++;
     generator = step.next;
   }
@@ -66,10 +66,10 @@ test("once issues one operation, limit n issues n, and limit 0 none", () => {
 test("timeLimit: the time starts at the first call of next, even without an operation", () => {
   const limited = timeLimit(10 * MS, never);
   const first = limited.next(at(100 * MS));
-  expect(first).toMatchObject({ is: "pending", until: 110 * MS });
-  if (first.is !== "pending") throw new Error(first.is);
-  expect(first.next?.next(at(109 * MS)).is).toBe("pending");
-  expect(first.next?.next(at(110 * MS)).is).toBe("done");
+  expect(first).toMatchObject({ kind: "pending", until: 110 * MS });
+  if (first.kind !== "pending") throw new Error(first.kind);
+  expect(first.next?.next(at(109 * MS)).kind).toBe("pending");
+  expect(first.next?.next(at(110 * MS)).kind).toBe("done");
 });
 
 test("timeLimit: one client with 1 ms per operation issues 10 operations in 10 ms", () => {
@@ -98,7 +98,7 @@ test("untilOk: ends only after a success of one of its own operations", () => {
     key: null,
     value: null,
   });
-  expect(foreign.next(at(0)).is).toBe("op");
+  expect(foreign.next(at(0)).kind).toBe("op");
 });
 
 test("pace: operation n is due at n / rate, even if the store is slow", () => {
@@ -108,8 +108,8 @@ test("pace: operation n is due at n / rate, even if the store is slow", () => {
     const recordDueTimes = (child: Generator): Generator => ({
       next(context) {
         const step = child.next(context);
-        if (step.is === "op") due.push(step.op.time / MS);
-        return step.is === "done" ? step : { ...step, next: recordDueTimes(step.next ?? child) };
+        if (step.kind === "op") due.push(step.op.time / MS);
+        return step.kind === "done" ? step : { ...step, next: recordDueTimes(step.next ?? child) };
       },
       update: (event) => recordDueTimes(child.update(event)),
     });

@@ -16,7 +16,7 @@ const store = (seed: number) => atomicRegisters({ seed, latencyNs: 3e6, lost: 0.
 
 /** A step without the generator that follows it. */
 const withoutNext = (step: GeneratorStep): unknown =>
-  step.is === "done" ? step.is : step.is === "op" ? step.op : ["pending", step.until];
+  step.kind === "done" ? step.kind : step.kind === "op" ? step.op : ["pending", step.until];
 
 /** Calls `observer` with every context and the resulting step. */
 function withObserver(
@@ -27,7 +27,7 @@ function withObserver(
     next(context) {
       const step = child.next(context);
       observer(child, context, step);
-      return step.is === "done" ? step : { ...step, next: withObserver(step.next ?? child, observer) };
+      return step.kind === "done" ? step : { ...step, next: withObserver(step.next ?? child, observer) };
     },
     update: (event) => withObserver(child.update(event), observer),
   };
@@ -74,14 +74,16 @@ test("a generator that is done stays done, whatever the time, the free processes
     fc.property(trees, threads, fc.nat(), fc.array(fc.boolean(), { minLength: 5 }), (tree, concurrency, seed, free) => {
       const { events } = simulateGenerator(tree.generator, store(seed), { concurrency, opsMax });
       run(tree, concurrency, seed, (child, context, step) => {
-        if (step.is !== "done") return;
+        if (step.kind !== "done") return;
         done++;
         let after = child;
         for (const [i, event] of [undefined, ...events.slice(-4)].entries()) {
           if (event !== undefined) after = after.update(event);
           const some = context.processes.filter((_, thread) => free[thread]);
           const later = { ...context, time: context.time + i * 1e6 };
-          const steps = [[], some, context.processes].map((processes) => after.next({ ...later, free: processes }).is);
+          const steps = [[], some, context.processes].map(
+            (processes) => after.next({ ...later, free: processes }).kind,
+          );
           expect(steps).toEqual(["done", "done", "done"]);
         }
       });
@@ -98,7 +100,7 @@ test("an operation always names a free process", () => {
       run(tree, concurrency, seed, (child, context) => {
         const some = { ...context, free: context.free.filter((_, i) => free[i]) };
         const step = child.next(some);
-        if (step.is !== "op") return;
+        if (step.kind !== "op") return;
         ops++;
         const problems = validateInvocation(step.op, some);
         if (problems.length > 0) throw new Error(problems.join("; "));
@@ -134,7 +136,7 @@ function withEvents(child: Generator, foreign: readonly OpEvent[]): Generator {
   return {
     next(context) {
       const step = child.next(context);
-      return step.is === "done" ? step : { ...step, next: withEvents(step.next ?? child, foreign) };
+      return step.kind === "done" ? step : { ...step, next: withEvents(step.next ?? child, foreign) };
     },
     update: (own) => withEvents(event === undefined ? child.update(own) : child.update(event).update(own), rest),
   };

@@ -16,11 +16,11 @@ test("operations are replaced one by one, and the child receives the events of t
   });
   const replaced = replaceOps(limit(2, child), ({ f }) => (f === "cas" ? { f: "write", value: 9 } : null));
   const first = replaced.next(context);
-  if (first.is !== "op") throw new Error(first.is);
+  if (first.kind !== "op") throw new Error(first.kind);
   expect(first.op).toMatchObject({ f: "write", key: "nothing", value: 9, time: 5 });
   const event: OpEvent = { index: 0, time: 5, process: 0, type: "ok", f: "write", key: "k", value: 9 };
   const second = first.next.update(event).next(context);
-  if (second.is !== "op") throw new Error(second.is);
+  if (second.kind !== "op") throw new Error(second.kind);
   expect(second.op).toMatchObject({ f: "read", key: "write", value: 1 });
-  expect(second.next.next(context)).toEqual({ is: "done" });
+  expect(second.next.next(context)).toEqual({ kind: "done" });
 });

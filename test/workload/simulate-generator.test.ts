@@ -56,7 +56,7 @@ test("each process has one open operation at a time and none after info, and ind
 
 test("the simulation rejects an operation of a busy process, and a generator that waits without an open operation", () => {
   const ignoresBusy: Generator = {
-    next: ({ time }) => ({ is: "op", op: { process: 0, f: "read", key: "x", value: null, time }, next: ignoresBusy }),
+    next: ({ time }) => ({ kind: "op", op: { process: 0, f: "read", key: "x", value: null, time }, next: ignoresBusy }),
     update: () => ignoresBusy,
   };
   expect(() => simulateHistory(ignoresBusy, reliableStore(), { concurrency: 2 })).toThrow("process 0 is not free");
@@ -64,7 +64,7 @@ test("the simulation rejects an operation of a busy process, and a generator tha
   expect(() => simulateHistory(idle, reliableStore(), { concurrency: 2 })).toThrow(
     "waits at 0 ns although no operation is open",
   );
-  const dueNow: Generator = { next: () => ({ is: "pending", until: 0 }), update: () => dueNow };
+  const dueNow: Generator = { next: () => ({ kind: "pending", until: 0 }), update: () => dueNow };
   expect(() => simulateHistory(dueNow, reliableStore(), { concurrency: 2 })).toThrow(
     "pending until 0 ns, but it is 0 ns",
   );

@@ -68,8 +68,8 @@ export function simulateGenerator(
     // Process completions that are due first. Otherwise operations would appear concurrent that are not.
     run.processDue();
     const step = run.ask();
-    if (step.is === "done") break;
-    if (step.is === "op" && step.op.time <= run.time) {
+    if (step.kind === "done") break;
+    if (step.kind === "op" && step.op.time <= run.time) {
       run.invoke(step.op, step.next);
       operations++;
       waits = 0;
@@ -77,7 +77,7 @@ export function simulateGenerator(
     }
     if (++waits > WAITS_MAX)
       throw new Error(`the generator waited ${WAITS_MAX} times in a row without an operation, last at ${run.time} ns`);
-    run.waitUntil(step.is === "op" ? step.op.time : step.until);
+    run.waitUntil(step.kind === "op" ? step.op.time : step.until);
   }
   const exhausted = operations < opsMax;
   run.drain();
@@ -120,8 +120,8 @@ class Simulation {
   ask(): ReturnType<Generator["next"]> {
     const context = this.context();
     const step = this.generator.next(context);
-    if (step.is === "pending" && step.next !== undefined) this.generator = step.next;
-    if (step.is === "op") {
+    if (step.kind === "pending" && step.next !== undefined) this.generator = step.next;
+    if (step.kind === "op") {
       const problems = validateInvocation(step.op, context);
       if (problems.length > 0) throw new Error(`invalid operation: ${JSON.stringify(step.op)}: ${problems.join("; ")}`);
     }

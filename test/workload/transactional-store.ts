@@ -13,7 +13,7 @@ export interface TxnStoreOptions {
   /** Share of operations whose reply is lost: `info`, for reads `fail`. Half of them took effect. Default 0. */
   readonly lost?: number;
   /** The anomaly in a share of the transactions. Default: none. */
-  readonly anomaly?: { readonly is: TxnAnomaly; readonly share: number };
+  readonly anomaly?: { readonly kind: TxnAnomaly; readonly share: number };
 }
 
 /**
@@ -56,7 +56,7 @@ export function transactionalStore(options: TxnStoreOptions): SimulatedStore {
     return commits - age + uniformIndex(draw(seed, n, label), age + 1);
   };
   const execute = (op: OpEvent, n: number): StoreReply => {
-    const planted = anomaly !== undefined && draw(seed, n, "world/lie") < anomaly.share ? anomaly.is : null;
+    const planted = anomaly !== undefined && draw(seed, n, "world/lie") < anomaly.share ? anomaly.kind : null;
     const steps = dialect.steps(op.f, op.value);
     const base = planted === "stale" ? drawCommit(n, "world/moment") : commits;
     const commitOf = (key: string): number => (planted === "fractured" ? drawCommit(n, `world/moment ${key}`) : base);

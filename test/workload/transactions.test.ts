@@ -30,7 +30,7 @@ const CONCURRENCY = 10;
 function events(
   config: WorkloadConfig,
   seed: number,
-  anomaly?: { is: TxnAnomaly; share: number },
+  anomaly?: { kind: TxnAnomaly; share: number },
   operations = 400,
 ): readonly OpEvent[] {
   const { main, final, mapping, keysOf } = createWorkload(config, { seed, concurrency: CONCURRENCY });
@@ -101,12 +101,12 @@ const ANOMALIES: readonly (readonly [(typeof transactional)[number], TxnAnomaly,
   ["eventual-counter", "repeated", 0.2],
 ];
 
-test.each(ANOMALIES)("%s: a store with some %s transactions is invalid, with a witness", (name, is, share) => {
+test.each(ANOMALIES)("%s: a store with some %s transactions is invalid, with a witness", (name, kind, share) => {
   const seeds = rounds(10);
   let caught = 0;
   for (let seed = 0; seed < seeds; seed++) {
     const config = configOf({ workload: name, ...(name === "total-queue" && { delivery: "exactly-once" }) });
-    const history = events(config, seed, { is, share });
+    const history = events(config, seed, { kind, share });
     const { status, witness, because } = checkEvents(config, history);
     if (status !== "invalid") continue;
     caught++;

@@ -25,14 +25,14 @@ type Version = readonly [count: number, node: NodeName];
 type Held = { readonly version: Version; readonly value: Json };
 
 type Message =
-  | { readonly is: "fetch"; readonly op: number; readonly key: string }
-  | { readonly is: "fetched"; readonly op: number; readonly held: Held | null }
+  | { readonly kind: "fetch"; readonly op: number; readonly key: string }
+  | { readonly kind: "fetched"; readonly op: number; readonly held: Held | null }
   /** `op` null: no reply is expected. */
-  | { readonly is: "store"; readonly op: number | null; readonly key: string; readonly held: Held }
-  | { readonly is: "stored"; readonly op: number };
+  | { readonly kind: "store"; readonly op: number | null; readonly key: string; readonly held: Held }
+  | { readonly kind: "stored"; readonly op: number };
 
 interface QueryPhase {
-  readonly is: "asking";
+  readonly kind: "asking";
   readonly id: number;
   readonly key: string;
   /** The value to write; null for a read. */
@@ -44,7 +44,7 @@ interface QueryPhase {
 }
 
 interface StorePhase {
-  readonly is: "storing";
+  readonly kind: "storing";
   readonly id: number;
   readonly write: boolean;
   readonly reply: Reply;
@@ -72,7 +72,7 @@ export class AbdCore implements Core {
 
   step(input: Input): readonly Effect[] {
     const effects: Effect[] = [];
-    switch (input.is) {
+    switch (input.kind) {
       case "start":
         this.#start(input.entries, effects);
         break;
@@ -104,7 +104,7 @@ export class AbdCore implements Core {
   }
 
   #request(id: number, request: Request, now: Now, effects: Effect[]): void {
-    const answer = (reply: Reply): void => void effects.push({ is: "reply", id, reply });
+    const answer = (reply: Reply): void => void effects.push({ kind: "reply", id, reply });
     switch (request.op) {
       case "read":
         this.#startQuery({ id, key: request.key, write: null }, now, effects);
@@ -134,14 +134,14 @@ export class AbdCore implements Core {
   #startQuery(ask: Pick<QueryPhase, "id" | "key" | "write">, now: Now, effects: Effect[]): void {
     const { key } = ask;
     const held = new Map([[this.#members.self, this.#state.get(key) ?? null]]);
-    const query: QueryPhase = { is: "asking", ...ask, held, answered: false };
+    const query: QueryPhase = { kind: "asking", ...ask, held, answered: false };
     const op = this.#incarnation.nextOp();
     this.#open.add(op, query, now.nowMs, effects);
     if (ask.write !== null && this.#hasBug("abd-no-query")) {
       this.#store(op, query, now, effects);
       return;
     }
-    for (const to of this.#members.peers) this.#send(to, { is: "fetch", op, key }, effects);
+    for (const to of this.#members.peers) this.#send(to, { kind: "fetch", op, key }, effects);
     this.#progress(op, query, now, effects);
   }
 
@@ -156,7 +156,7 @@ export class AbdCore implements Core {
         return;
       }
       query.answered = true;
-      effects.push({ is: "reply", id: query.id, reply: { ok: true, value: best?.value ?? null } });
+      effects.push({ kind: "reply", id: query.id, reply: { ok: true, value: best?.value ?? null } });
     }
     if (!this.#hasBug("abd-no-write-back")) this.#repair(query, effects);
     if (query.held.size > this.#members.peers.length) this.#open.delete(op);
@@ -173,14 +173,14 @@ export class AbdCore implements Core {
     this.#keep(key, held, effects);
     const reply: Reply = { ok: true, value: write === null ? held.value : null };
     const store: StorePhase = {
-      is: "storing",
+      kind: "storing",
       id,
       write: write !== null,
       reply,
       storedBy: new Set([this.#members.self]),
     };
     this.#open.add(op, store, now.nowMs, effects);
-    const message: Message = { is: "store", op, key, held };
+    const message: Message = { kind: "store", op, key, held };
     for (const peer of this.#members.peers) effects.push(this.#delay.send(peer, message));
     this.#stored(op, store, effects);
   }
@@ -188,7 +188,7 @@ export class AbdCore implements Core {
   #stored(op: number, store: StorePhase, effects: Effect[]): void {
     if (store.storedBy.size < this.#majority) return;
     this.#open.delete(op);
-    effects.push({ is: "reply", id: store.id, reply: store.reply });
+    effects.push({ kind: "reply", id: store.id, reply: store.reply });
   }
 
   /** Read repair. Not needed for linearizability, but makes the replicas converge. */
@@ -198,40 +198,40 @@ export class AbdCore implements Core {
     for (const [node, held] of query.held) {
       if (same(held, best)) continue;
       query.held.set(node, best);
-      const message: Message = { is: "store", op: null, key: query.key, held: best };
+      const message: Message = { kind: "store", op: null, key: query.key, held: best };
       if (node === this.#members.self) this.#keep(query.key, best, effects);
       else effects.push(this.#delay.send(node, message));
     }
   }
 
   #message(from: NodeName, message: Message, now: Now, effects: Effect[]): void {
-    switch (message.is) {
+    switch (message.kind) {
       case "fetch":
-        this.#send(from, { is: "fetched", op: message.op, held: this.#state.get(message.key) ?? null }, effects);
+        this.#send(from, { kind: "fetched", op: message.op, held: this.#state.get(message.key) ?? null }, effects);
         break;
       case "store":
         if (this.#hasBug("abd-ack-before-fsync") && message.op !== null) {
-          this.#send(from, { is: "stored", op: message.op }, effects);
+          this.#send(from, { kind: "stored", op: message.op }, effects);
           this.#keep(message.key, message.held, effects);
           break;
         }
         this.#keep(message.key, message.held, effects);
-        if (message.op !== null) this.#send(from, { is: "stored", op: message.op }, effects);
+        if (message.op !== null) this.#send(from, { kind: "stored", op: message.op }, effects);
         break;
       case "fetched": {
         const query = this.#open.get(message.op);
-        if (query?.is === "storing" && this.#hasBug("abd-late-reply-counted")) {
+        if (query?.kind === "storing" && this.#hasBug("abd-late-reply-counted")) {
           query.storedBy.add(from);
           this.#stored(message.op, query, effects);
         }
-        if (query?.is !== "asking" || query.held.has(from)) break;
+        if (query?.kind !== "asking" || query.held.has(from)) break;
         query.held.set(from, message.held);
         this.#progress(message.op, query, now, effects);
         break;
       }
       case "stored": {
         const store = this.#open.get(message.op);
-        if (store?.is !== "storing") break;
+        if (store?.kind !== "storing") break;
         store.storedBy.add(from);
         this.#stored(message.op, store, effects);
         break;
@@ -240,16 +240,16 @@ export class AbdCore implements Core {
   }
 
   #send(to: NodeName, message: Message, effects: Effect[]): void {
-    effects.push({ is: "send", to, message });
+    effects.push({ kind: "send", to, message });
   }
 
   #expire(nowMs: number, effects: Effect[]): void {
     for (const open of this.#open.expire(nowMs, effects)) {
-      if (open.is === "asking" && open.answered) continue;
-      const nodes = open.is === "asking" ? open.held.size : open.storedBy.size;
+      if (open.kind === "asking" && open.answered) continue;
+      const nodes = open.kind === "asking" ? open.held.size : open.storedBy.size;
       const message = `${nodes} of a majority of ${this.#majority} answered in time`;
-      const error = open.is === "storing" && open.write ? "partial" : "no-quorum";
-      effects.push({ is: "reply", id: open.id, reply: { ok: false, error, message } });
+      const error = open.kind === "storing" && open.write ? "partial" : "no-quorum";
+      effects.push({ kind: "reply", id: open.id, reply: { ok: false, error, message } });
     }
   }
 
@@ -259,7 +259,7 @@ export class AbdCore implements Core {
     if (!isGreater(held, mine)) return;
     if (this.#hasBug("abd-no-tie-break") && held.version[0] === mine?.version[0]) return;
     this.#state.set(key, held);
-    effects.push({ is: "persist", entry: { key, held } });
+    effects.push({ kind: "persist", entry: { key, held } });
   }
 }
 
@@ -288,12 +288,12 @@ function isHeld(json: Json | undefined): json is Held {
 
 function decode(json: Json): Message | null {
   if (!isObject(json)) return null;
-  const { is, op, key, held } = json as { readonly [field: string]: Json | undefined };
-  if (is === "fetch" && isCount(op) && typeof key === "string") return { is, op, key };
-  if (is === "fetched" && isCount(op) && (held === null || isHeld(held))) return { is, op, held };
-  if (is === "store" && (op === null || isCount(op)) && typeof key === "string" && isHeld(held)) {
-    return { is, op, key, held };
+  const { kind, op, key, held } = json as { readonly [field: string]: Json | undefined };
+  if (kind === "fetch" && isCount(op) && typeof key === "string") return { kind, op, key };
+  if (kind === "fetched" && isCount(op) && (held === null || isHeld(held))) return { kind, op, held };
+  if (kind === "store" && (op === null || isCount(op)) && typeof key === "string" && isHeld(held)) {
+    return { kind, op, key, held };
   }
-  if (is === "stored" && isCount(op)) return { is, op };
+  if (kind === "stored" && isCount(op)) return { kind, op };
   return null;
 }

@@ -61,6 +61,6 @@ export class Deadlines<T> {
 
   #arm(afterMs: number, effects: Effect[]): void {
     this.#armed = true;
-    effects.push({ is: "timer", name: this.timer, afterMs });
+    effects.push({ kind: "timer", name: this.timer, afterMs });
   }
 }

@@ -20,9 +20,9 @@ export class ReplicationDelay {
   }
 
   send(to: NodeName, message: Json): Effect {
-    if (this.#bounds === null) return { is: "send", to, message };
+    if (this.#bounds === null) return { kind: "send", to, message };
     const [lowMs, highMs] = this.#bounds;
     const delayMs = lowMs + (highMs - lowMs) * draw(this.#members.seed, this.#draws++, `delay ${this.#members.self}`);
-    return { is: "send", to, message, delayMs };
+    return { kind: "send", to, message, delayMs };
   }
 }

@@ -22,12 +22,12 @@ import type { Versioning } from "./versioning.js";
 
 type Message<State extends Json> =
   /** `op` null: no reply is expected. */
-  | { readonly is: "update"; readonly op: number | null; readonly key: string; readonly state: State }
-  | { readonly is: "updated"; readonly op: number }
+  | { readonly kind: "update"; readonly op: number | null; readonly key: string; readonly state: State }
+  | { readonly kind: "updated"; readonly op: number }
   /** Anti-entropy: all keys of the sender with the digests of their states. */
-  | { readonly is: "digests"; readonly digests: { readonly [key: string]: string } }
+  | { readonly kind: "digests"; readonly digests: { readonly [key: string]: string } }
   /** Anti-entropy: send the states of these keys, which are missing or different here. */
-  | { readonly is: "want"; readonly keys: readonly string[] };
+  | { readonly kind: "want"; readonly keys: readonly string[] };
 
 type Assignment = { readonly key: string; readonly value: Json; readonly context?: Json };
 
@@ -62,7 +62,7 @@ export class GossipCore<State extends Json> implements Core {
 
   step(input: Input): readonly Effect[] {
     const effects: Effect[] = [];
-    switch (input.is) {
+    switch (input.kind) {
       case "start":
         this.#start(input.entries, effects);
         break;
@@ -101,8 +101,8 @@ export class GossipCore<State extends Json> implements Core {
     return this.#incarnation.writerName(this.#members.self);
   }
 
-  #request({ id, request, ...now }: Input & { readonly is: "request" }, effects: Effect[]): void {
-    const answer = (reply: Reply): void => void effects.push({ is: "reply", id, reply });
+  #request({ id, request, ...now }: Input & { readonly kind: "request" }, effects: Effect[]): void {
+    const answer = (reply: Reply): void => void effects.push({ kind: "reply", id, reply });
     switch (request.op) {
       case "read":
         answer(this.#versioning.read(this.#state.get(request.key) ?? null));
@@ -142,7 +142,7 @@ export class GossipCore<State extends Json> implements Core {
     const found = this.#versioning.read(this.#state.get(cas.key) ?? null);
     if (!sameJson(found.value, cas.from)) {
       const message = `found ${JSON.stringify(found.value)}`;
-      effects.push({ is: "reply", id, reply: { ok: false, error: "mismatch", message } });
+      effects.push({ kind: "reply", id, reply: { ok: false, error: "mismatch", message } });
       return;
     }
     const { context } = found;
@@ -153,22 +153,22 @@ export class GossipCore<State extends Json> implements Core {
     const { key } = write;
     const stamp = { node: this.#name, clockMs: now.clockMs, sequence: ++this.#sequence };
     const state = this.#versioning.write(this.#state.get(key) ?? null, write, stamp);
-    if (this.#hasBug("gossip-ack-before-fsync")) effects.push({ is: "reply", id, reply: DONE });
+    if (this.#hasBug("gossip-ack-before-fsync")) effects.push({ kind: "reply", id, reply: DONE });
     this.#set(key, state, effects);
     const waits = this.#config.propagation === "strong" && this.#members.peers.length > 0;
     const op = waits ? this.#incarnation.nextOp() : null;
-    const message: Message<State> = { is: "update", op, key, state };
+    const message: Message<State> = { kind: "update", op, key, state };
     for (const peer of this.#members.peers) effects.push(this.#delay.send(peer, message));
     if (op === null) {
-      if (!this.#hasBug("gossip-ack-before-fsync")) effects.push({ is: "reply", id, reply: DONE });
+      if (!this.#hasBug("gossip-ack-before-fsync")) effects.push({ kind: "reply", id, reply: DONE });
     } else this.#open.add(op, { id, heldBy: new Set() }, now.nowMs, effects);
   }
 
   #message(from: NodeName, message: Message<State>, effects: Effect[]): void {
-    switch (message.is) {
+    switch (message.kind) {
       case "update":
         this.#merge(message.key, message.state, effects);
-        if (message.op !== null) this.#send(from, { is: "updated", op: message.op }, effects);
+        if (message.op !== null) this.#send(from, { kind: "updated", op: message.op }, effects);
         break;
       case "updated": {
         const write = this.#open.get(message.op);
@@ -176,7 +176,7 @@ export class GossipCore<State extends Json> implements Core {
         write.heldBy.add(from);
         if (write.heldBy.size < this.#members.peers.length && !this.#hasBug("gossip-ack-after-first-replica")) break;
         this.#open.delete(message.op);
-        effects.push({ is: "reply", id: write.id, reply: DONE });
+        effects.push({ kind: "reply", id: write.id, reply: DONE });
         break;
       }
       case "digests":
@@ -192,7 +192,7 @@ export class GossipCore<State extends Json> implements Core {
   #answerDigests(from: NodeName, digests: { readonly [key: string]: string }, effects: Effect[]): void {
     const theirs = new Map(Object.entries(digests));
     const keys = [...theirs].filter(([key, digest]) => digest !== this.#digest(key)).map(([key]) => key);
-    if (keys.length > 0) this.#send(from, { is: "want", keys }, effects);
+    if (keys.length > 0) this.#send(from, { kind: "want", keys }, effects);
     for (const key of this.#state.keys()) {
       if (theirs.get(key) !== this.#digest(key)) this.#show(from, key, effects);
     }
@@ -200,7 +200,7 @@ export class GossipCore<State extends Json> implements Core {
 
   #show(to: NodeName, key: string, effects: Effect[]): void {
     const state = this.#state.get(key);
-    if (state !== undefined) effects.push(this.#delay.send(to, { is: "update", op: null, key, state }));
+    if (state !== undefined) effects.push(this.#delay.send(to, { kind: "update", op: null, key, state }));
   }
 
   #digest(key: string): string | null {
@@ -214,24 +214,24 @@ export class GossipCore<State extends Json> implements Core {
     const peer = peers[Math.floor(peers.length * draw(seed, this.#rounds++, `anti-entropy ${self}`))];
     if (peer !== undefined) {
       const digests = Object.fromEntries([...this.#state].map(([key, state]) => [key, hashJson(state)]));
-      this.#send(peer, { is: "digests", digests }, effects);
+      this.#send(peer, { kind: "digests", digests }, effects);
     }
     this.#nextRound(effects);
   }
 
   #nextRound(effects: Effect[]): void {
     const { antiEntropyMs } = this.#config;
-    if (antiEntropyMs !== null) effects.push({ is: "timer", name: ANTI_ENTROPY, afterMs: antiEntropyMs });
+    if (antiEntropyMs !== null) effects.push({ kind: "timer", name: ANTI_ENTROPY, afterMs: antiEntropyMs });
   }
 
   #send(to: NodeName, message: Message<State>, effects: Effect[]): void {
-    effects.push({ is: "send", to, message });
+    effects.push({ kind: "send", to, message });
   }
 
   #expire(nowMs: number, effects: Effect[]): void {
     for (const { id, heldBy } of this.#open.expire(nowMs, effects)) {
       const message = `held by ${heldBy.size + 1} of ${this.#members.peers.length + 1} replicas in time`;
-      effects.push({ is: "reply", id, reply: { ok: false, error: "partial", message } });
+      effects.push({ kind: "reply", id, reply: { ok: false, error: "partial", message } });
     }
   }
 
@@ -244,22 +244,22 @@ export class GossipCore<State extends Json> implements Core {
 
   #set(key: string, state: State, effects: Effect[]): void {
     this.#state.set(key, state);
-    effects.push({ is: "persist", entry: { key, state } });
+    effects.push({ kind: "persist", entry: { key, state } });
   }
 
   #decode(json: Json): Message<State> | null {
     if (!isObject(json)) return null;
-    const { is, op, key, state, digests, keys } = json as { readonly [field: string]: Json | undefined };
+    const { kind, op, key, state, digests, keys } = json as { readonly [field: string]: Json | undefined };
     const isState = this.#versioning.isState(state);
-    if (is === "update" && (op === null || isCount(op)) && typeof key === "string" && isState) {
-      return { is, op, key, state };
+    if (kind === "update" && (op === null || isCount(op)) && typeof key === "string" && isState) {
+      return { kind, op, key, state };
     }
-    if (is === "updated" && isCount(op)) return { is, op };
-    if (is === "digests" && isObject(digests)) {
+    if (kind === "updated" && isCount(op)) return { kind, op };
+    if (kind === "digests" && isObject(digests)) {
       const known = Object.entries(digests).filter((entry): entry is [string, string] => typeof entry[1] === "string");
-      return { is, digests: Object.fromEntries(known) };
+      return { kind, digests: Object.fromEntries(known) };
     }
-    if (is === "want" && isArray(keys)) return { is, keys: keys.filter((name) => typeof name === "string") };
+    if (kind === "want" && isArray(keys)) return { kind, keys: keys.filter((name) => typeof name === "string") };
     return null;
   }
 }

@@ -41,7 +41,7 @@ export class Incarnation {
   start(effects: Effect[]): void {
     if (this.#boot === 0) this.#disk = this.#before + 1;
     this.#boot = Math.max(this.#boot, this.#before) + 1;
-    effects.push({ is: "persist", entry: this.entry() });
+    effects.push({ kind: "persist", entry: this.entry() });
   }
 
   /** The entry for a compacted log. */

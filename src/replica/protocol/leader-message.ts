@@ -6,23 +6,23 @@ import { type OrderedVersion, isOrderedVersion, isVersionedValue, type Versioned
 
 export type LeaderMessage =
   /** Independent versions of keys. */
-  | { readonly is: "replicate"; readonly entries: readonly VersionedValue[] }
+  | { readonly kind: "replicate"; readonly entries: readonly VersionedValue[] }
   /** Versions that must be applied atomically, and only after the versions in `after`. */
-  | { readonly is: "together"; readonly entries: readonly OrderedVersion[] }
+  | { readonly kind: "together"; readonly entries: readonly OrderedVersion[] }
   /** [key, version]: the sender holds this version of the key or a later one. */
-  | { readonly is: "ack"; readonly acks: readonly Ack[] }
+  | { readonly kind: "ack"; readonly acks: readonly Ack[] }
   /** From the leader: the follower has acknowledged everything up to this version. */
-  | { readonly is: "set-synced"; readonly upTo: number }
+  | { readonly kind: "set-synced"; readonly upTo: number }
   /** From a restarted leader, which asks for the version of the last `set-synced`, and the reply. */
-  | { readonly is: "get-synced" }
-  | { readonly is: "synced"; readonly upTo: number }
+  | { readonly kind: "get-synced" }
+  | { readonly kind: "synced"; readonly upTo: number }
   /** Heartbeat with naive failover: the sender is the leader. */
-  | { readonly is: "lead" }
-  | { readonly is: "read"; readonly op: number; readonly key: string }
+  | { readonly kind: "lead" }
+  | { readonly kind: "read"; readonly op: number; readonly key: string }
   | QuorumReadReply;
 
 export type QuorumReadReply = {
-  readonly is: "answer";
+  readonly kind: "answer";
   readonly op: number;
   readonly version: number;
   readonly value: Json;
@@ -31,14 +31,14 @@ export type Ack = readonly [key: string, version: number];
 
 export function isLeaderMessage(json: Json): json is LeaderMessage {
   if (!isObject(json)) return false;
-  const { is, upTo, op, key, value, version, entries, acks } = json as { readonly [field: string]: Json | undefined };
-  if (is === "lead" || is === "get-synced") return true;
-  if (is === "synced" || is === "set-synced") return isCount(upTo);
-  if (is === "replicate") return isArray(entries) && entries.every(isVersionedValue);
-  if (is === "together") return isArray(entries) && entries.every(isOrderedVersion);
-  if (is === "ack") return isArray(acks) && acks.every(isAck);
-  if (is === "read") return isCount(op) && typeof key === "string";
-  return is === "answer" && isCount(op) && isCount(version) && value !== undefined;
+  const { kind, upTo, op, key, value, version, entries, acks } = json as { readonly [field: string]: Json | undefined };
+  if (kind === "lead" || kind === "get-synced") return true;
+  if (kind === "synced" || kind === "set-synced") return isCount(upTo);
+  if (kind === "replicate") return isArray(entries) && entries.every(isVersionedValue);
+  if (kind === "together") return isArray(entries) && entries.every(isOrderedVersion);
+  if (kind === "ack") return isArray(acks) && acks.every(isAck);
+  if (kind === "read") return isCount(op) && typeof key === "string";
+  return kind === "answer" && isCount(op) && isCount(version) && value !== undefined;
 }
 
 function isAck(json: Json): json is Ack {

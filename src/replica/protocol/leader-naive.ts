@@ -37,7 +37,7 @@ export class NaiveFailover {
 
   /** Must be called when the timer fires. Returns whether this node has just become the leader. */
   tick(nowMs: number, effects: Effect[]): boolean {
-    effects.push({ is: "timer", name: this.timer, afterMs: HEARTBEAT_MS });
+    effects.push({ kind: "timer", name: this.timer, afterMs: HEARTBEAT_MS });
     const { self } = this.#members;
     if (this.#leader === self) this.#sendHeartbeats(effects);
     else if (nowMs >= this.#heardMs + this.#timeoutMs) return this.takeOver(effects);
@@ -66,6 +66,6 @@ export class NaiveFailover {
   }
 
   #sendHeartbeats(effects: Effect[]): void {
-    for (const to of this.#members.peers) effects.push({ is: "send", to, message: { is: "lead" } });
+    for (const to of this.#members.peers) effects.push({ kind: "send", to, message: { kind: "lead" } });
   }
 }

@@ -39,12 +39,12 @@ export class QuorumReads {
 
   start({ id, op, key, own }: QuorumRead, nowMs: number, effects: Effect[]): void {
     if (this.#quorum <= 1) {
-      effects.push({ is: "reply", id, reply: { ok: true, value: own.value } });
+      effects.push({ kind: "reply", id, reply: { ok: true, value: own.value } });
       return;
     }
     this.#reads.add(op, { id, answeredBy: new Set([this.#members.self]), best: own }, nowMs, effects);
-    const message: LeaderMessage = { is: "read", op, key };
-    for (const to of this.#members.peers) effects.push({ is: "send", to, message });
+    const message: LeaderMessage = { kind: "read", op, key };
+    for (const to of this.#members.peers) effects.push({ kind: "send", to, message });
   }
 
   receiveReply(from: NodeName, answer: QuorumReadReply, effects: Effect[]): void {
@@ -54,14 +54,14 @@ export class QuorumReads {
     if (answer.version > read.best.version) read.best = answer;
     if (read.answeredBy.size < this.#quorum) return;
     this.#reads.delete(answer.op);
-    effects.push({ is: "reply", id: read.id, reply: { ok: true, value: read.best.value } });
+    effects.push({ kind: "reply", id: read.id, reply: { ok: true, value: read.best.value } });
   }
 
   /** Must be called when the timer fires. */
   expire(nowMs: number, effects: Effect[]): void {
     for (const { id, answeredBy } of this.#reads.expire(nowMs, effects)) {
       const message = `${answeredBy.size} of ${this.#quorum} replicas answered in time`;
-      effects.push({ is: "reply", id, reply: { ok: false, error: "no-quorum", message } });
+      effects.push({ kind: "reply", id, reply: { ok: false, error: "no-quorum", message } });
     }
   }
 }

@@ -25,7 +25,7 @@ export class SyncedVersion {
   update(upTo: number, effects: Effect[]): void {
     if (upTo <= this.#upTo) return;
     this.#upTo = upTo;
-    effects.push({ is: "persist", entry: this.entry() });
+    effects.push({ kind: "persist", entry: this.entry() });
   }
 
   entry(): Json {

@@ -39,7 +39,7 @@ import { addTo } from "../../../checker/base/lists.js";
 
 /** A pending write, or the writes of a pending transaction. */
 interface WaitingWrite {
-  readonly is: "write";
+  readonly kind: "write";
   readonly id: number;
   /** Sent when the quorum has acknowledged the write. */
   readonly reply: Reply;
@@ -97,11 +97,11 @@ export class LeaderCore implements Core {
 
   step(input: Input): readonly Effect[] {
     const effects = this.#step(input);
-    for (const { is } of effects) if (is === "persist") this.#entries++;
+    for (const { kind } of effects) if (kind === "persist") this.#entries++;
     this.#compactIfLong(effects);
     // The planted bug: replies and acknowledgements do not wait for the disk.
     if (this.#hasBug("leader-ack-before-fsync"))
-      effects.sort((a, b) => Number(a.is === "persist") - Number(b.is === "persist"));
+      effects.sort((a, b) => Number(a.kind === "persist") - Number(b.kind === "persist"));
     return effects;
   }
 
@@ -116,12 +116,12 @@ export class LeaderCore implements Core {
       ...(this.#hasBug("leader-compaction-loses-last-key") ? held.slice(0, -1) : held),
     ];
     this.#entries = entries.length;
-    effects.push({ is: "compact", entries });
+    effects.push({ kind: "compact", entries });
   }
 
   #step(input: Input): Effect[] {
     const effects: Effect[] = [];
-    switch (input.is) {
+    switch (input.kind) {
       case "start":
         this.#start(input.entries, input.nowMs, effects);
         this.#naive?.start(input.nowMs, effects);
@@ -148,7 +148,7 @@ export class LeaderCore implements Core {
     if (this.#naive === null)
       reply = { ok: false, error: "unsupported", message: `${this.#config.leader} leads for ever` };
     else if (this.#naive.takeOver(effects)) this.#resendAll(effects);
-    effects.push({ is: "reply", id, reply });
+    effects.push({ kind: "reply", id, reply });
     return effects;
   }
 
@@ -176,7 +176,7 @@ export class LeaderCore implements Core {
   }
 
   #request(id: number, request: Request, nowMs: number, effects: Effect[]): void {
-    const answer = (reply: Reply): void => void effects.push({ is: "reply", id, reply });
+    const answer = (reply: Reply): void => void effects.push({ kind: "reply", id, reply });
     switch (request.op) {
       case "read":
         if (this.#config.readFrom === "leader" && !this.#isLeader) answer(this.#notLeader());
@@ -196,7 +196,7 @@ export class LeaderCore implements Core {
           answer(mismatch(this.#versions.valueOf(request.key)));
         else if (this.#hasBug("leader-cas-not-atomic")) {
           this.#compared.push({ id, key: request.key, to: request.to });
-          effects.push({ is: "timer", name: "compared", afterMs: 2 });
+          effects.push({ kind: "timer", name: "compared", afterMs: 2 });
         } else this.#write(id, request.key, request.to, nowMs, effects);
         break;
       case "txn":
@@ -243,25 +243,25 @@ export class LeaderCore implements Core {
     this.#progress.replicate(versions, nowMs, effects);
     const [first] = writes;
     if (this.#config.writeQuorum === 0 || first === undefined) {
-      effects.push({ is: "reply", id, reply });
+      effects.push({ kind: "reply", id, reply });
       return;
     }
-    const write: WaitingWrite = { is: "write", id, reply, key: first.key, version, ackedBy: new Set() };
+    const write: WaitingWrite = { kind: "write", id, reply, key: first.key, version, ackedBy: new Set() };
     this.#writes.add(version, write, nowMs, effects);
     addTo(this.#writesByKey, first.key, write);
   }
 
   #message(from: NodeName, message: LeaderMessage, nowMs: number, effects: Effect[]): void {
-    switch (message.is) {
+    switch (message.kind) {
       case "replicate": {
         const acks: Ack[] = message.entries.map((entry) => {
           // P5 never-older: an old version is dropped but still acknowledged, because the newer one replaces it.
           if (this.#versions.store(entry, this.#hasBug("leader-no-version-check")))
-            effects.push({ is: "persist", entry });
+            effects.push({ kind: "persist", entry });
           return [entry.key, entry.version];
         });
-        const answer: LeaderMessage = { is: "ack", acks };
-        effects.push({ is: "send", to: from, message: answer });
+        const answer: LeaderMessage = { kind: "ack", acks };
+        effects.push({ kind: "send", to: from, message: answer });
         this.#storeReadyGroups(from, effects);
         break;
       }
@@ -274,15 +274,15 @@ export class LeaderCore implements Core {
         break;
       case "read": {
         const { version, value } = this.#versions.get(message.key) ?? NOTHING;
-        const answer: LeaderMessage = { is: "answer", op: message.op, version, value };
-        effects.push({ is: "send", to: from, message: answer });
+        const answer: LeaderMessage = { kind: "answer", op: message.op, version, value };
+        effects.push({ kind: "send", to: from, message: answer });
         break;
       }
       case "answer":
         this.#reads.receiveReply(from, message, effects);
         break;
       case "get-synced":
-        effects.push({ is: "send", to: from, message: { is: "synced", upTo: this.#syncedVersion.upTo } });
+        effects.push({ kind: "send", to: from, message: { kind: "synced", upTo: this.#syncedVersion.upTo } });
         break;
       case "synced":
         this.#progress.receiveSyncedVersion(from, message.upTo, nowMs, effects);
@@ -301,8 +301,8 @@ export class LeaderCore implements Core {
     // Versions that arrive too early are not acknowledged. So they are sent again if the missing ones never arrive.
     if (kept === null) return;
     persistVersions(kept, effects);
-    const answer: LeaderMessage = { is: "ack", acks: entries.map(({ key, version }) => [key, version]) };
-    effects.push({ is: "send", to: from, message: answer });
+    const answer: LeaderMessage = { kind: "ack", acks: entries.map(({ key, version }) => [key, version]) };
+    effects.push({ kind: "send", to: from, message: answer });
   }
 
   #storeReadyGroups(from: NodeName, effects: Effect[]): void {
@@ -321,13 +321,13 @@ export class LeaderCore implements Core {
       write.ackedBy.add(from);
       if (write.ackedBy.size < this.#config.writeQuorum) continue;
       this.#forget(write);
-      effects.push({ is: "reply", id: write.id, reply: write.reply });
+      effects.push({ kind: "reply", id: write.id, reply: write.reply });
     }
   }
 
   #stepDown(effects: Effect[]): void {
     this.#isLeader = false;
-    this.#transactions.abortAll((id) => effects.push({ is: "reply", id, reply: this.#notLeader() }));
+    this.#transactions.abortAll((id) => effects.push({ kind: "reply", id, reply: this.#notLeader() }));
   }
 
   #timer(name: string, nowMs: number, effects: Effect[]): void {
@@ -335,7 +335,7 @@ export class LeaderCore implements Core {
       for (const write of this.#writes.expire(nowMs, effects)) {
         this.#forget(write);
         const message = `stored at the leader and at ${write.ackedBy.size} of ${this.#config.writeQuorum} followers in time`;
-        effects.push({ is: "reply", id: write.id, reply: { ok: false, error: "partial", message } });
+        effects.push({ kind: "reply", id: write.id, reply: { ok: false, error: "partial", message } });
       }
     } else if (name === this.#reads.timer) {
       this.#reads.expire(nowMs, effects);

@@ -20,15 +20,15 @@ export type Input = Now &
   (
     | {
         /** The first input after every start: the entries of the log, oldest first. */
-        readonly is: "start";
+        readonly kind: "start";
         readonly entries: readonly Json[];
       }
-    | { readonly is: "request"; readonly id: number; readonly request: Request }
+    | { readonly kind: "request"; readonly id: number; readonly request: Request }
     /** From a peer. May be reordered, duplicated, lost, or sent before the latest restart of the sender (P3). */
-    | { readonly is: "message"; readonly from: NodeName; readonly message: Json }
-    | { readonly is: "timer"; readonly name: string }
+    | { readonly kind: "message"; readonly from: NodeName; readonly message: Json }
+    | { readonly kind: "timer"; readonly name: string }
     /** A connection to this peer was established. Only a hint, which may never come. */
-    | { readonly is: "connected"; readonly peer: NodeName }
+    | { readonly kind: "connected"; readonly peer: NodeName }
   );
 
 /**
@@ -36,14 +36,14 @@ export type Input = Now &
  * node before that entry is durable. So a core can rely on an entry as soon as it has requested it.
  */
 export type Effect =
-  | { readonly is: "persist"; readonly entry: Json }
+  | { readonly kind: "persist"; readonly entry: Json }
   /** Replaces the whole log by these entries. */
-  | { readonly is: "compact"; readonly entries: readonly Json[] }
+  | { readonly kind: "compact"; readonly entries: readonly Json[] }
   /** May be lost. `delayMs` holds back this one message (the injected delay). */
-  | { readonly is: "send"; readonly to: NodeName; readonly message: Json; readonly delayMs?: number }
-  | { readonly is: "reply"; readonly id: number; readonly reply: Reply }
+  | { readonly kind: "send"; readonly to: NodeName; readonly message: Json; readonly delayMs?: number }
+  | { readonly kind: "reply"; readonly id: number; readonly reply: Reply }
   /** Requests one `timer` input of this name. Requesting a timer again moves it. */
-  | { readonly is: "timer"; readonly name: string; readonly afterMs: number };
+  | { readonly kind: "timer"; readonly name: string; readonly afterMs: number };
 
 /** P2 pure-step: the same inputs in the same order give the same effects. */
 export interface Core {

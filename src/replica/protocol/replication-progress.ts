@@ -67,7 +67,7 @@ export class ReplicationProgress {
   /** Sends the versions of one write or transaction to all followers. */
   replicate(entries: readonly OrderedVersion[], nowMs: number, effects: Effect[]): void {
     const single = createReplicateMessage(entries.map(({ key, version, value }) => ({ key, version, value })));
-    const group: Json = { is: "together", entries };
+    const group: Json = { kind: "together", entries };
     for (const { name, unacked, atomicGroups } of this.#followers.values()) {
       const isGroup = entries.length > 1 || entries.some(({ key }) => atomicGroups.has(key));
       atomicGroups.add(entries);
@@ -104,7 +104,7 @@ export class ReplicationProgress {
     }
     for (const follower of this.#followers.values()) {
       follower.hasReported = askedMs === null || follower.unacked.size === 0;
-      if (!follower.hasReported) effects.push({ is: "send", to: follower.name, message: { is: "get-synced" } });
+      if (!follower.hasReported) effects.push({ kind: "send", to: follower.name, message: { kind: "get-synced" } });
     }
     this.#arm(effects);
   }
@@ -135,7 +135,7 @@ export class ReplicationProgress {
     if (follower === undefined) return;
     follower.backoff = 1;
     if (follower.hasReported) this.#resendAll(follower, nowMs, effects);
-    else effects.push({ is: "send", to: peer, message: { is: "get-synced" } });
+    else effects.push({ kind: "send", to: peer, message: { kind: "get-synced" } });
   }
 
   /** Called instead of `resend` when this node no longer leads. */
@@ -157,7 +157,7 @@ export class ReplicationProgress {
     for (const { version } of follower.unacked.values()) upTo = Math.min(upTo, version - 1);
     if (upTo < follower.syncedVersion + SYNC_EVERY) return;
     follower.syncedVersion = upTo;
-    effects.push({ is: "send", to: follower.name, message: { is: "set-synced", upTo } });
+    effects.push({ kind: "send", to: follower.name, message: { kind: "set-synced", upTo } });
   }
 
   /** Number of unacknowledged keys per follower. */
@@ -182,7 +182,7 @@ export class ReplicationProgress {
       );
     }
     for (const entries of due.filter(({ length }) => length > 1)) {
-      effects.push(this.#delay.send(follower.name, { is: "together", entries }));
+      effects.push(this.#delay.send(follower.name, { kind: "together", entries }));
     }
   }
 
@@ -206,7 +206,7 @@ export class ReplicationProgress {
   #arm(effects: Effect[]): void {
     if (this.#armed || [...this.#followers.values()].every(({ unacked }) => unacked.size === 0)) return;
     this.#armed = true;
-    effects.push({ is: "timer", name: this.timer, afterMs: RESEND_INTERVAL_MS });
+    effects.push({ kind: "timer", name: this.timer, afterMs: RESEND_INTERVAL_MS });
   }
 }
 
@@ -217,5 +217,5 @@ function markSent(unacked: Map<string, Unacked>, key: string, now: Unacked): voi
 }
 
 function createReplicateMessage(entries: readonly VersionedValue[]): Json {
-  return { is: "replicate", entries };
+  return { kind: "replicate", entries };
 }

@@ -22,19 +22,19 @@ import type { Core, Effect, Input, Members, Now } from "./protocol.js";
 import { isOrderedWrite, type OrderedWrite, type OrderedEntry, OrderedLog } from "./ordered-log.js";
 
 type Message =
-  | { readonly is: "order"; readonly op: number; readonly change: OrderedWrite }
-  | { readonly is: "ordered"; readonly from: number; readonly entries: readonly OrderedEntry[] }
+  | { readonly kind: "order"; readonly op: number; readonly change: OrderedWrite }
+  | { readonly kind: "ordered"; readonly from: number; readonly entries: readonly OrderedEntry[] }
   /** To the node that received the client's request. */
-  | { readonly is: "stored"; readonly op: number }
+  | { readonly kind: "stored"; readonly op: number }
   /** To the sequencer: send the entries after this position. */
-  | { readonly is: "have"; readonly applied: number }
-  | { readonly is: "how-far"; readonly op: number }
-  | { readonly is: "so-far"; readonly op: number; readonly position: number }
-  | { readonly is: "fetch"; readonly op: number; readonly key: string }
-  | { readonly is: "fetched"; readonly op: number; readonly position: number; readonly value: Json };
+  | { readonly kind: "have"; readonly applied: number }
+  | { readonly kind: "how-far"; readonly op: number }
+  | { readonly kind: "so-far"; readonly op: number; readonly position: number }
+  | { readonly kind: "fetch"; readonly op: number; readonly key: string }
+  | { readonly kind: "fetched"; readonly op: number; readonly position: number; readonly value: Json };
 
 interface PendingWrite {
-  readonly is: "writing";
+  readonly kind: "writing";
   readonly id: number;
   readonly change: OrderedWrite;
   readonly storedBy: Set<NodeName>;
@@ -44,14 +44,14 @@ interface PendingWrite {
 
 /** A linearizable read. `position`: the one that this replica must reach; null: not known yet. */
 interface LinearizableRead {
-  readonly is: "waiting";
+  readonly kind: "waiting";
   readonly id: number;
   readonly key: string;
   position: number | null;
 }
 
 interface QuorumRead {
-  readonly is: "asking";
+  readonly kind: "asking";
   readonly id: number;
   readonly answeredBy: Set<NodeName>;
   position: number;
@@ -84,14 +84,14 @@ export class SequencerCore implements Core {
 
   step(input: Input): readonly Effect[] {
     const effects: Effect[] = [];
-    switch (input.is) {
+    switch (input.kind) {
       case "start":
         for (const entry of input.entries) {
           if (isBootEntry(entry)) this.#incarnation.recover(entry);
           else if (isOrdered(entry)) this.#log.append(entry);
         }
         this.#incarnation.start(effects);
-        if (!this.#isSequencer) effects.push({ is: "timer", name: CATCH_UP, afterMs: CATCH_UP_MS });
+        if (!this.#isSequencer) effects.push({ kind: "timer", name: CATCH_UP, afterMs: CATCH_UP_MS });
         break;
       case "request":
         this.#request(input, effects);
@@ -106,7 +106,7 @@ export class SequencerCore implements Core {
         if (input.name === CATCH_UP) {
           this.#requestMissing(effects);
           if (this.#hasBug("sequencer-retry-ordered-twice")) this.#resendWrites(effects);
-          effects.push({ is: "timer", name: CATCH_UP, afterMs: CATCH_UP_MS });
+          effects.push({ kind: "timer", name: CATCH_UP, afterMs: CATCH_UP_MS });
         }
         break;
       case "connected":
@@ -120,9 +120,9 @@ export class SequencerCore implements Core {
     return this.#members.self === this.#config.sequencer;
   }
 
-  #request(input: Input & { readonly is: "request" }, effects: Effect[]): void {
+  #request(input: Input & { readonly kind: "request" }, effects: Effect[]): void {
     const { id, request } = input;
-    const answer = (reply: Reply): void => void effects.push({ is: "reply", id, reply });
+    const answer = (reply: Reply): void => void effects.push({ kind: "reply", id, reply });
     switch (request.op) {
       case "read":
         if (this.#config.consistency === "linearizable") this.#readLinearizable(id, request.key, input, effects);
@@ -159,22 +159,22 @@ export class SequencerCore implements Core {
     } else if (sameJson(this.#log.valueOf(key), from)) this.#change(id, { f: "write", key, value: to }, now, effects);
     else {
       const message = `found ${JSON.stringify(this.#log.valueOf(key))}`;
-      effects.push({ is: "reply", id, reply: { ok: false, error: "mismatch", message } });
+      effects.push({ kind: "reply", id, reply: { ok: false, error: "mismatch", message } });
     }
   }
 
   #change(id: number, change: OrderedWrite, now: Now, effects: Effect[]): void {
     const op = this.#incarnation.nextOp();
-    this.#open.add(op, { is: "writing", id, change, storedBy: new Set(), result: null }, now.nowMs, effects);
+    this.#open.add(op, { kind: "writing", id, change, storedBy: new Set(), result: null }, now.nowMs, effects);
     if (this.#isSequencer) this.#order(this.#members.self, op, change, effects);
-    else effects.push({ is: "send", to: this.#config.sequencer, message: { is: "order", op, change } });
+    else effects.push({ kind: "send", to: this.#config.sequencer, message: { kind: "order", op, change } });
   }
 
   /** The planted bug: sends writes again that have no position yet, as far as this node knows. */
   #resendWrites(effects: Effect[]): void {
     for (const [op, open] of this.#open.entries()) {
-      if (open.is !== "writing" || open.result !== null) continue;
-      effects.push({ is: "send", to: this.#config.sequencer, message: { is: "order", op, change: open.change } });
+      if (open.kind !== "writing" || open.result !== null) continue;
+      effects.push({ kind: "send", to: this.#config.sequencer, message: { kind: "order", op, change: open.change } });
     }
   }
 
@@ -184,21 +184,21 @@ export class SequencerCore implements Core {
     const entry: OrderedEntry = { origin, op, change };
     const from = this.#log.applied;
     this.#apply(entry, effects);
-    const message: Message = { is: "ordered", from, entries: [entry] };
+    const message: Message = { kind: "ordered", from, entries: [entry] };
     for (const peer of this.#members.peers) effects.push(this.#delay.send(peer, message));
   }
 
   /** Persists and applies the next entry, and informs the node whose client waits for it. */
   #apply(entry: OrderedEntry, effects: Effect[]): void {
-    effects.push({ is: "persist", entry });
+    effects.push({ kind: "persist", entry });
     const result = this.#log.append(entry);
     const { origin, op } = entry;
     const { self } = this.#members;
     if (origin !== self) {
-      effects.push({ is: "send", to: origin, message: { is: "stored", op } });
+      effects.push({ kind: "send", to: origin, message: { kind: "stored", op } });
     } else {
       const write = this.#open.get(op);
-      if (write?.is === "writing") {
+      if (write?.kind === "writing") {
         write.result = result;
         this.#stored(self, op, effects);
       }
@@ -207,46 +207,46 @@ export class SequencerCore implements Core {
 
   #stored(by: NodeName, op: number, effects: Effect[]): void {
     const write = this.#open.get(op);
-    if (write?.is !== "writing") return;
+    if (write?.kind !== "writing") return;
     write.storedBy.add(by);
     const needed = this.#hasBug("sequencer-ack-before-quorum") ? 1 : this.#config.writeQuorum;
     if (write.result === null || write.storedBy.size < needed) return;
     this.#open.delete(op);
-    effects.push({ is: "reply", id: write.id, reply: write.result });
+    effects.push({ kind: "reply", id: write.id, reply: write.result });
   }
 
   #readLinearizable(id: number, key: string, now: Now, effects: Effect[]): void {
     if (this.#isSequencer) {
-      effects.push({ is: "reply", id, reply: { ok: true, value: this.#log.valueOf(key) } });
+      effects.push({ kind: "reply", id, reply: { ok: true, value: this.#log.valueOf(key) } });
       return;
     }
     const op = this.#incarnation.nextOp();
-    this.#open.add(op, { is: "waiting", id, key, position: null }, now.nowMs, effects);
-    effects.push({ is: "send", to: this.#config.sequencer, message: { is: "how-far", op } });
+    this.#open.add(op, { kind: "waiting", id, key, position: null }, now.nowMs, effects);
+    effects.push({ kind: "send", to: this.#config.sequencer, message: { kind: "how-far", op } });
   }
 
   #readFromQuorum(id: number, key: string, now: Now, effects: Effect[]): void {
     const { self, peers } = this.#members;
     const value = this.#log.valueOf(key);
     if (this.#config.readQuorum <= 1) {
-      effects.push({ is: "reply", id, reply: { ok: true, value } });
+      effects.push({ kind: "reply", id, reply: { ok: true, value } });
       return;
     }
     const op = this.#incarnation.nextOp();
     const asking: QuorumRead = {
-      is: "asking",
+      kind: "asking",
       id,
       answeredBy: new Set([self]),
       position: this.#log.positionOf(key),
       value,
     };
     this.#open.add(op, asking, now.nowMs, effects);
-    for (const to of peers) effects.push({ is: "send", to, message: { is: "fetch", op, key } });
+    for (const to of peers) effects.push({ kind: "send", to, message: { kind: "fetch", op, key } });
   }
 
   #message(from: NodeName, message: Message, effects: Effect[]): void {
-    const tell = (answer: Message): void => void effects.push({ is: "send", to: from, message: answer });
-    switch (message.is) {
+    const tell = (answer: Message): void => void effects.push({ kind: "send", to: from, message: answer });
+    switch (message.kind) {
       case "order":
         if (this.#isSequencer) this.#order(from, message.op, message.change, effects);
         break;
@@ -258,22 +258,23 @@ export class SequencerCore implements Core {
         break;
       case "have": {
         const entries = this.#log.entriesAfter(message.applied, BATCH_MAX);
-        if (entries.length > 0) effects.push(this.#delay.send(from, { is: "ordered", from: message.applied, entries }));
+        if (entries.length > 0)
+          effects.push(this.#delay.send(from, { kind: "ordered", from: message.applied, entries }));
         break;
       }
       case "how-far":
-        if (this.#isSequencer) tell({ is: "so-far", op: message.op, position: this.#log.applied });
+        if (this.#isSequencer) tell({ kind: "so-far", op: message.op, position: this.#log.applied });
         break;
       case "so-far": {
         const waiting = this.#open.get(message.op);
-        if (from !== this.#config.sequencer || waiting?.is !== "waiting") break;
+        if (from !== this.#config.sequencer || waiting?.kind !== "waiting") break;
         waiting.position = this.#hasBug("sequencer-read-without-waiting") ? 0 : message.position;
         this.#answerReads(effects);
         break;
       }
       case "fetch": {
         const { op, key } = message;
-        tell({ is: "fetched", op, position: this.#log.positionOf(key), value: this.#log.valueOf(key) });
+        tell({ kind: "fetched", op, position: this.#log.positionOf(key), value: this.#log.valueOf(key) });
         break;
       }
       case "fetched":
@@ -297,20 +298,20 @@ export class SequencerCore implements Core {
   #requestMissing(effects: Effect[]): void {
     const { sequencer } = this.#config;
     if (this.#isSequencer) return;
-    effects.push({ is: "send", to: sequencer, message: { is: "have", applied: this.#log.applied } });
+    effects.push({ kind: "send", to: sequencer, message: { kind: "have", applied: this.#log.applied } });
   }
 
   #answerReads(effects: Effect[]): void {
     for (const [op, open] of this.#open.entries()) {
-      if (open.is !== "waiting" || open.position === null || open.position > this.#log.applied) continue;
+      if (open.kind !== "waiting" || open.position === null || open.position > this.#log.applied) continue;
       this.#open.delete(op);
-      effects.push({ is: "reply", id: open.id, reply: { ok: true, value: this.#log.valueOf(open.key) } });
+      effects.push({ kind: "reply", id: open.id, reply: { ok: true, value: this.#log.valueOf(open.key) } });
     }
   }
 
-  #fetched(from: NodeName, message: Message & { readonly is: "fetched" }, effects: Effect[]): void {
+  #fetched(from: NodeName, message: Message & { readonly kind: "fetched" }, effects: Effect[]): void {
     const asking = this.#open.get(message.op);
-    if (asking?.is !== "asking") return;
+    if (asking?.kind !== "asking") return;
     asking.answeredBy.add(from);
     if (message.position > asking.position) {
       asking.position = message.position;
@@ -318,22 +319,22 @@ export class SequencerCore implements Core {
     }
     if (asking.answeredBy.size < this.#config.readQuorum) return;
     this.#open.delete(message.op);
-    effects.push({ is: "reply", id: asking.id, reply: { ok: true, value: asking.value } });
+    effects.push({ kind: "reply", id: asking.id, reply: { ok: true, value: asking.value } });
   }
 
   #expire(nowMs: number, effects: Effect[]): void {
     const { writeQuorum, readQuorum } = this.#config;
     for (const open of this.#open.expire(nowMs, effects)) {
-      if (open.is === "writing") {
+      if (open.kind === "writing") {
         const message = `stored at ${open.storedBy.size} of ${writeQuorum} replicas in time, as far as this one knows`;
-        effects.push({ is: "reply", id: open.id, reply: { ok: false, error: "partial", message } });
+        effects.push({ kind: "reply", id: open.id, reply: { ok: false, error: "partial", message } });
         continue;
       }
       const message =
-        open.is === "asking"
+        open.kind === "asking"
           ? `${open.answeredBy.size} of ${readQuorum} replicas answered in time; nothing was done`
           : "the sequencer did not report its position in time, or this replica did not reach it; nothing was done";
-      effects.push({ is: "reply", id: open.id, reply: { ok: false, error: "no-quorum", message } });
+      effects.push({ kind: "reply", id: open.id, reply: { ok: false, error: "no-quorum", message } });
     }
   }
 }
@@ -344,16 +345,18 @@ function isOrdered(json: Json): json is OrderedEntry {
 
 function decode(json: Json): Message | null {
   if (!isObject(json)) return null;
-  const { is, op, from, change, entries, applied, position, key, value } = json as {
+  const { kind, op, from, change, entries, applied, position, key, value } = json as {
     readonly [field: string]: Json | undefined;
   };
-  if (is === "order" && isCount(op) && isOrderedWrite(change)) return { is, op, change };
-  if (is === "ordered" && isCount(from) && isArray(entries) && entries.every(isOrdered)) return { is, from, entries };
-  if (is === "stored" && isCount(op)) return { is, op };
-  if (is === "have" && isCount(applied)) return { is, applied };
-  if (is === "how-far" && isCount(op)) return { is, op };
-  if (is === "so-far" && isCount(op) && isCount(position)) return { is, op, position };
-  if (is === "fetch" && isCount(op) && typeof key === "string") return { is, op, key };
-  if (is === "fetched" && isCount(op) && isCount(position) && value !== undefined) return { is, op, position, value };
+  if (kind === "order" && isCount(op) && isOrderedWrite(change)) return { kind, op, change };
+  if (kind === "ordered" && isCount(from) && isArray(entries) && entries.every(isOrdered))
+    return { kind, from, entries };
+  if (kind === "stored" && isCount(op)) return { kind, op };
+  if (kind === "have" && isCount(applied)) return { kind, applied };
+  if (kind === "how-far" && isCount(op)) return { kind, op };
+  if (kind === "so-far" && isCount(op) && isCount(position)) return { kind, op, position };
+  if (kind === "fetch" && isCount(op) && typeof key === "string") return { kind, op, key };
+  if (kind === "fetched" && isCount(op) && isCount(position) && value !== undefined)
+    return { kind, op, position, value };
   return null;
 }

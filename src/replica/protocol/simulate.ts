@@ -48,10 +48,10 @@ const KEPT_RATE = 0.5;
 
 /** An input without the node's times. */
 type SimulatedInput =
-  | { readonly is: "request"; readonly id: number; readonly request: Request }
-  | { readonly is: "message"; readonly from: NodeName; readonly message: Json }
-  | { readonly is: "timer"; readonly name: string }
-  | { readonly is: "connected"; readonly peer: NodeName };
+  | { readonly kind: "request"; readonly id: number; readonly request: Request }
+  | { readonly kind: "message"; readonly from: NodeName; readonly message: Json }
+  | { readonly kind: "timer"; readonly name: string }
+  | { readonly kind: "connected"; readonly peer: NodeName };
 
 interface PendingRequest {
   readonly from: NodeName;
@@ -143,7 +143,7 @@ export class Simulation {
     const id = this.#ids++;
     this.#pendingRequests.set(id, { from, answer });
     this.#sendOnConnection(from, to, "request", JSON.stringify(request).length, () =>
-      this.#deliver(node, incarnation, { is: "request", id, request }),
+      this.#deliver(node, incarnation, { kind: "request", id, request }),
     );
   }
 
@@ -164,13 +164,13 @@ export class Simulation {
     const others = this.#options.nodes.filter((other) => other !== name);
     const { createCore, seed } = this.#options;
     node.core = createCore({ self: name, peers: others, seed, previousStarts: node.incarnation++ });
-    this.#step(node, { is: "start", entries: node.durable.map(parse), ...this.#now(node) });
+    this.#step(node, { kind: "start", entries: node.durable.map(parse), ...this.#now(node) });
     const { incarnation } = node;
     for (const peer of others) {
       const other = this.#node(peer);
       const soon = (): number => this.#drawMs("connect", this.#options.latencyMs);
-      this.after(soon(), () => this.#deliver(node, incarnation, { is: "connected", peer }));
-      this.after(soon(), () => this.#deliver(other, other.incarnation, { is: "connected", peer: name }));
+      this.after(soon(), () => this.#deliver(node, incarnation, { kind: "connected", peer }));
+      this.after(soon(), () => this.#deliver(other, other.incarnation, { kind: "connected", peer: name }));
     }
   }
 
@@ -241,9 +241,9 @@ export class Simulation {
     const node = this.#node(name);
     const id = this.#ids++;
     const request = { op: "health" } as const;
-    const effects = node.core?.step({ is: "request", id, request, ...this.#now(node) }) ?? [];
-    const reply = effects.find((effect) => effect.is === "reply" && effect.id === id);
-    return reply?.is === "reply" && reply.reply.ok ? reply.reply.value : null;
+    const effects = node.core?.step({ kind: "request", id, request, ...this.#now(node) }) ?? [];
+    const reply = effects.find((effect) => effect.kind === "reply" && effect.id === id);
+    return reply?.kind === "reply" && reply.reply.ok ? reply.reply.value : null;
   }
 
   cut(from: NodeName, to: NodeName): void {
@@ -291,7 +291,7 @@ export class Simulation {
 
   #applyEffects(node: SimulatedNode, effects: readonly Effect[]): void {
     for (const effect of effects) {
-      if (effect.is === "timer") this.#setTimer(node, effect.name, effect.afterMs);
+      if (effect.kind === "timer") this.#setTimer(node, effect.name, effect.afterMs);
       else node.effects.push(effect);
     }
     this.#runEffects(node);
@@ -304,7 +304,7 @@ export class Simulation {
       if (effect === undefined) return;
       if (node.crashAfter === 0) return this.crash(node.name);
       if (node.crashAfter !== null) node.crashAfter--;
-      if (effect.is === "persist" || effect.is === "compact") return this.#write(node, effect);
+      if (effect.kind === "persist" || effect.kind === "compact") return this.#write(node, effect);
       node.effects.shift();
       this.#trace(node, "applies", effect);
       this.#emit(node, effect);
@@ -330,14 +330,14 @@ export class Simulation {
   }
 
   #emit(node: SimulatedNode, effect: Effect): void {
-    if (effect.is === "reply") {
+    if (effect.kind === "reply") {
       const pending = this.#pendingRequests.get(effect.id);
       this.#pendingRequests.delete(effect.id);
       const to = pending?.from ?? CLIENTS;
       this.#sendOnConnection(node.name, to, "reply", JSON.stringify(effect.reply).length, () =>
         pending?.answer(effect.reply),
       );
-    } else if (effect.is === "send") {
+    } else if (effect.kind === "send") {
       const { incarnation } = node;
       const { to, message } = effect;
       const transmit = (): void => this.#transmit(node.name, to, message, this.#bytesOf(message));
@@ -368,7 +368,7 @@ export class Simulation {
     if (!this.links.isCut(from, to)) {
       const node = this.#node(to);
       this.links.countPassed(from, to, bytes);
-      this.#deliver(node, node.incarnation, { is: "message", from, message });
+      this.#deliver(node, node.incarnation, { kind: "message", from, message });
     } else {
       const isHeld = this.#draw("held") < HELD_RATE;
       this.links.hold(from, to, bytes, isHeld ? () => this.#arrive(from, to, message, bytes) : null);
@@ -398,7 +398,7 @@ export class Simulation {
     node.timers.set(name, token);
     this.after(afterMs / node.rate, () => {
       if (node.incarnation === incarnation && node.timers.get(name) === token)
-        this.#deliver(node, incarnation, { is: "timer", name });
+        this.#deliver(node, incarnation, { kind: "timer", name });
     });
   }
 
@@ -432,8 +432,8 @@ function newNode(name: NodeName, skewMs: number, rate: number): SimulatedNode {
 
 /** Applies a persist or compact effect to the disk. */
 function keep(node: SimulatedNode, effect: Effect): void {
-  if (effect.is === "persist") node.durable.push(JSON.stringify(effect.entry));
-  else if (effect.is === "compact") node.durable = effect.entries.map((entry) => JSON.stringify(entry));
+  if (effect.kind === "persist") node.durable.push(JSON.stringify(effect.entry));
+  else if (effect.kind === "compact") node.durable = effect.entries.map((entry) => JSON.stringify(entry));
 }
 
 /** The text always comes from `JSON.stringify` of a Json value. */

@@ -214,7 +214,7 @@ export class Transactions {
 
   #end(txn: Transaction, reply: Reply, step: Step): void {
     this.#release(txn, step);
-    step.effects.push({ is: "reply", id: txn.id, reply });
+    step.effects.push({ kind: "reply", id: txn.id, reply });
   }
 
   #release(txn: Transaction, step: Step): void {
@@ -245,7 +245,7 @@ export class Transactions {
     const [first] = this.#due;
     if (first === undefined || first.dueMs >= this.#armedForMs) return;
     this.#armedForMs = first.dueMs;
-    effects.push({ is: "timer", name: this.timer, afterMs: first.dueMs - nowMs });
+    effects.push({ kind: "timer", name: this.timer, afterMs: first.dueMs - nowMs });
   }
 }
 

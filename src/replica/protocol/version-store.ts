@@ -127,7 +127,7 @@ export class VersionStore {
 export function persistVersions(entries: readonly VersionedValue[], effects: Effect[]): void {
   const [first] = entries;
   if (first === undefined) return;
-  effects.push({ is: "persist", entry: entries.length === 1 ? first : { together: entries } });
+  effects.push({ kind: "persist", entry: entries.length === 1 ? first : { together: entries } });
 }
 
 export function isVersionedValue(json: Json | undefined): json is VersionedValue {

@@ -11,7 +11,7 @@ import { type ReplicaContext, sendMessage } from "./context.js";
 import { MERKLE_DEPTH, differingPrefixes, MerkleTree } from "./merkle.js";
 import type { QuorumMessage } from "./message.js";
 
-type Heard<State extends Json> = Extract<QuorumMessage<State>, { readonly is: "tree" | "leaf" | "want" }>;
+type Heard<State extends Json> = Extract<QuorumMessage<State>, { readonly kind: "tree" | "leaf" | "want" }>;
 
 export class AntiEntropy<State extends Json> {
   readonly timer = "anti-entropy";
@@ -27,7 +27,7 @@ export class AntiEntropy<State extends Json> {
 
   start(effects: Effect[]): void {
     const { antiEntropyMs } = this.#context.config;
-    if (antiEntropyMs !== undefined) effects.push({ is: "timer", name: this.timer, afterMs: antiEntropyMs });
+    if (antiEntropyMs !== undefined) effects.push({ kind: "timer", name: this.timer, afterMs: antiEntropyMs });
   }
 
   /** Must be called when the replicas of keys have changed. */
@@ -54,13 +54,13 @@ export class AntiEntropy<State extends Json> {
     const { peers, seed, self } = this.#context.members;
     const peer = peers[Math.floor(peers.length * draw(seed, this.#rounds++, `anti-entropy ${self}`))];
     if (peer !== undefined)
-      sendMessage(peer, { is: "tree", prefix: "", hashes: this.#treeOf(peer).hashesBelow("") }, effects);
+      sendMessage(peer, { kind: "tree", prefix: "", hashes: this.#treeOf(peer).hashesBelow("") }, effects);
     this.start(effects);
   }
 
   receive(from: NodeName, message: Heard<State>, effects: Effect[]): void {
     const tree = this.#treeOf(from);
-    switch (message.is) {
+    switch (message.kind) {
       case "tree": {
         const { prefix, hashes } = message;
         if (prefix.length >= MERKLE_DEPTH) return;
@@ -82,8 +82,8 @@ export class AntiEntropy<State extends Json> {
 
   #descend(to: NodeName, tree: MerkleTree, prefix: string, effects: Effect[]): void {
     if (prefix.length < MERKLE_DEPTH)
-      sendMessage(to, { is: "tree", prefix, hashes: tree.hashesBelow(prefix) }, effects);
-    else sendMessage(to, { is: "leaf", prefix, digests: Object.fromEntries(tree.digestsOf(prefix)) }, effects);
+      sendMessage(to, { kind: "tree", prefix, hashes: tree.hashesBelow(prefix) }, effects);
+    else sendMessage(to, { kind: "leaf", prefix, digests: Object.fromEntries(tree.digestsOf(prefix)) }, effects);
   }
 
   /** Requests the states that differ or are missing here, and sends those that differ or are missing there. */
@@ -94,7 +94,7 @@ export class AntiEntropy<State extends Json> {
     effects: Effect[],
   ): void {
     const keys = [...theirs].filter(([key, digest]) => mine.get(key) !== digest).map(([key]) => key);
-    if (keys.length > 0) sendMessage(from, { is: "want", keys }, effects);
+    if (keys.length > 0) sendMessage(from, { kind: "want", keys }, effects);
     const shown = new Set([...keys, ...[...mine.keys()].filter((key) => theirs.get(key) !== mine.get(key))]);
     for (const key of shown) this.#sendState(from, key, effects);
   }
@@ -103,7 +103,7 @@ export class AntiEntropy<State extends Json> {
     const { store, delay } = this.#context;
     const state = store.get(key);
     if (state === null) return;
-    const message: QuorumMessage<State> = { is: "store", op: null, key, state };
+    const message: QuorumMessage<State> = { kind: "store", op: null, key, state };
     effects.push(delay.send(to, message));
   }
 

@@ -22,5 +22,5 @@ export interface ReplicaContext<State extends Json> {
 }
 
 export function sendMessage<State extends Json>(to: NodeName, message: QuorumMessage<State>, effects: Effect[]): void {
-  effects.push({ is: "send", to, message });
+  effects.push({ kind: "send", to, message });
 }

@@ -56,8 +56,8 @@ export class Coordinator<State extends Json> {
   }
 
   /** Whether a read or write is pending that began before this ring view. */
-  hasPendingBefore(is: "read" | "write", version: number): boolean {
-    for (const [, open] of this.#pending.entries()) if (open.is === is && open.version < version) return true;
+  hasPendingBefore(kind: "read" | "write", version: number): boolean {
+    for (const [, open] of this.#pending.entries()) if (open.kind === kind && open.version < version) return true;
     return false;
   }
 
@@ -107,9 +107,9 @@ export class Coordinator<State extends Json> {
 
   #forward(request: CoordinatedRequest, requester: Requester, to: NodeName, now: Now, effects: Effect[]): void {
     const op = this.#context.incarnation.nextOp();
-    this.#pending.add(op, { is: "forward", requester, request, to }, now.nowMs, effects);
+    this.#pending.add(op, { kind: "forward", requester, request, to }, now.nowMs, effects);
     this.#standInDeadlines.add(op, op, now.nowMs, effects);
-    sendMessage(to, { is: "forward", op, request }, effects);
+    sendMessage(to, { kind: "forward", op, request }, effects);
   }
 
   #write(op: number, write: Assignment, requester: Requester, now: Now, effects: Effect[]): void {
@@ -121,7 +121,7 @@ export class Coordinator<State extends Json> {
     const state = config.tombstones === false && write.delete === true ? null : this.#next(write, now, effects);
     this.#keep(key, state, standIn, effects);
     const open: PendingWrite<State> = {
-      is: "write",
+      kind: "write",
       requester,
       key,
       state,
@@ -136,7 +136,8 @@ export class Coordinator<State extends Json> {
       standIns: new Map(standIn === null ? [] : [[members.self, standIn]]),
       answered: false,
     };
-    const message: QuorumMessage<State> = state === null ? { is: "remove", op, key } : { is: "store", op, key, state };
+    const message: QuorumMessage<State> =
+      state === null ? { kind: "remove", op, key } : { kind: "store", op, key, state };
     for (const to of replicas) if (to !== members.self) effects.push(delay.send(to, message));
     this.#pending.add(op, open, now.nowMs, effects);
     this.#replaceFailed(op, open, now, effects);
@@ -193,7 +194,7 @@ export class Coordinator<State extends Json> {
     const isReplica = replicas.includes(members.self);
     const own = isReplica ? store.getWithHints(key) : null;
     const read: PendingRead<State> = {
-      is: "read",
+      kind: "read",
       requester,
       key,
       next,
@@ -212,7 +213,7 @@ export class Coordinator<State extends Json> {
     const op = this.#context.incarnation.nextOp();
     if (!isReached(read.quorums, read.answeredFor) || config.readRepair) {
       this.#pending.add(op, read, now.nowMs, effects);
-      for (const to of replicas) if (to !== members.self) sendMessage(to, { is: "fetch", op, key }, effects);
+      for (const to of replicas) if (to !== members.self) sendMessage(to, { kind: "fetch", op, key }, effects);
       this.#replaceFailed(op, read, now, effects);
     }
     this.#progress(op, read, now, effects);
@@ -247,7 +248,7 @@ export class Coordinator<State extends Json> {
       if (!read.replicas.includes(node)) continue;
       if (state !== null && versioning.merge(state, merged) === state) continue;
       read.states.set(node, merged);
-      const message: QuorumMessage<State> = { is: "store", op: null, key, state: merged };
+      const message: QuorumMessage<State> = { kind: "store", op: null, key, state: merged };
       if (node === members.self) store.merge(key, merged, effects);
       else effects.push(delay.send(node, message));
     }
@@ -255,26 +256,26 @@ export class Coordinator<State extends Json> {
 
   receive(
     from: NodeName,
-    message: Extract<QuorumMessage<State>, { readonly is: "stored" | "fetched" | "forwarded" }>,
+    message: Extract<QuorumMessage<State>, { readonly kind: "stored" | "fetched" | "forwarded" }>,
     now: Now,
     effects: Effect[],
   ): void {
     const { store, hasBug } = this.#context;
     const open = this.#pending.get(message.op);
     if (open === undefined) return;
-    if (message.is === "stored" && open.is === "write") {
+    if (message.kind === "stored" && open.kind === "write") {
       const replica = this.#replicaFor(open, from);
       if (replica === undefined) return;
       open.storedFor.add(replica);
       this.#stored(message.op, open, effects);
-    } else if (message.is === "fetched" && open.is === "read") {
+    } else if (message.kind === "fetched" && open.kind === "read") {
       const replica = this.#replicaFor(open, from);
       if (replica === undefined || open.states.has(from)) return;
       open.states.set(from, message.state);
       open.answeredFor.add(replica);
       if (!hasBug("quorum-read-ignores-replies")) open.merged = store.join(open.merged, message.state);
       this.#progress(message.op, open, now, effects);
-    } else if (message.is === "forwarded" && open.is === "forward") {
+    } else if (message.kind === "forwarded" && open.kind === "forward") {
       this.#pending.delete(message.op);
       sendReply(open.requester, message.reply, effects);
     }
@@ -296,18 +297,18 @@ export class Coordinator<State extends Json> {
   #assignStandIn(op: number, open: PendingRead<State> | PendingWrite<State>, down: NodeName, effects: Effect[]): void {
     const { members, placement, store, delay } = this.#context;
     const { key, replicas, standIns } = open;
-    const done = open.is === "write" ? open.storedFor : open.answeredFor;
+    const done = open.kind === "write" ? open.storedFor : open.answeredFor;
     if (done.has(down) || [...standIns.values()].includes(down)) return;
     const to = placement.standInsOf(key, replicas).find((node) => !standIns.has(node));
     if (to === undefined) return;
     standIns.set(to, down);
-    if (open.is === "read" && to === members.self) {
+    if (open.kind === "read" && to === members.self) {
       open.states.set(to, store.getWithHints(key));
       open.answeredFor.add(down);
       open.merged = store.join(open.merged, store.getWithHints(key));
-    } else if (open.is === "read") sendMessage(to, { is: "fetch", op, key }, effects);
+    } else if (open.kind === "read") sendMessage(to, { kind: "fetch", op, key }, effects);
     else if (open.state !== null) {
-      const message: QuorumMessage<State> = { is: "store", op, key, state: open.state, for: down };
+      const message: QuorumMessage<State> = { kind: "store", op, key, state: open.state, for: down };
       effects.push(delay.send(to, message));
     }
   }
@@ -323,27 +324,27 @@ export class Coordinator<State extends Json> {
     const { members, placement, hasBug } = this.#context;
     const open = this.#pending.get(op);
     if (open === undefined) return;
-    if (open.is === "forward") {
+    if (open.kind === "forward") {
       placement.suspect(open.to);
       const { request } = open;
       const other = placement.replicasOf(request.key, request.n).find((node) => !placement.isSuspected(node));
       if (other !== undefined && hasBug("quorum-write-forwarded-twice"))
-        sendMessage(other, { is: "forward", op, request }, effects);
+        sendMessage(other, { kind: "forward", op, request }, effects);
       return;
     }
     for (const node of open.replicas) {
-      const hasAnswered = open.is === "write" ? open.storedFor.has(node) : open.states.has(node);
+      const hasAnswered = open.kind === "write" ? open.storedFor.has(node) : open.states.has(node);
       if (hasAnswered || node === members.self) continue;
       placement.suspect(node);
       this.#assignStandIn(op, open, node, effects);
     }
-    if (open.is === "read") this.#progress(op, open, now, effects);
+    if (open.kind === "read") this.#progress(op, open, now, effects);
   }
 
   #expire(nowMs: number, effects: Effect[]): void {
     for (const open of this.#pending.expire(nowMs, effects)) {
-      if (open.is === "forward" || !open.answered) sendReply(open.requester, timeoutReply(open), effects);
-      if (open.is === "write") this.#keepHints(open, effects);
+      if (open.kind === "forward" || !open.answered) sendReply(open.requester, timeoutReply(open), effects);
+      if (open.kind === "write") this.#keepHints(open, effects);
     }
   }
 

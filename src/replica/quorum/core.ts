@@ -68,7 +68,7 @@ export class QuorumCore<State extends Json> implements Core {
 
   step(input: Input): readonly Effect[] {
     const effects: Effect[] = [];
-    switch (input.is) {
+    switch (input.kind) {
       case "start":
         this.#start(input.entries, input, effects);
         break;
@@ -123,31 +123,31 @@ export class QuorumCore<State extends Json> implements Core {
     else if (!this.#ringCoordinator.expire(name, now, effects)) this.#coordinator.timer(name, now, effects);
   }
 
-  #request(input: Input & { readonly is: "request" }, effects: Effect[]): void {
+  #request(input: Input & { readonly kind: "request" }, effects: Effect[]): void {
     const { id, request } = input;
     switch (request.op) {
       case "read":
       case "cas":
       case "write":
-        this.#coordinator.request(request, { is: "client", id }, input, effects);
+        this.#coordinator.request(request, { kind: "client", id }, input, effects);
         break;
       case "txn": {
         const message = "transactions need a leader; the mode is quorum";
-        effects.push({ is: "reply", id, reply: { ok: false, error: "unsupported", message } });
+        effects.push({ kind: "reply", id, reply: { ok: false, error: "unsupported", message } });
         break;
       }
       case "voters":
         if (!this.#context.placement.isFull) this.#ringCoordinator.request(id, request, input, effects);
         else {
           const message = "every node holds every key, so there is no ring; it takes replicas fewer than nodes";
-          effects.push({ is: "reply", id, reply: { ok: false, error: "unsupported", message } });
+          effects.push({ kind: "reply", id, reply: { ok: false, error: "unsupported", message } });
         }
         break;
       case "dump":
-        effects.push({ is: "reply", id, reply: { ok: true, value: this.#dump() } });
+        effects.push({ kind: "reply", id, reply: { ok: true, value: this.#dump() } });
         break;
       case "health":
-        effects.push({ is: "reply", id, reply: { ok: true, value: this.#health() } });
+        effects.push({ kind: "reply", id, reply: { ok: true, value: this.#health() } });
         break;
     }
   }
@@ -176,16 +176,16 @@ export class QuorumCore<State extends Json> implements Core {
 
   #message(from: NodeName, message: QuorumMessage<State>, now: Now, effects: Effect[]): void {
     const { store } = this.#context;
-    switch (message.is) {
+    switch (message.kind) {
       case "store":
         this.#store(from, message, effects);
         break;
       case "remove":
         store.drop(message.key, effects);
-        sendMessage(from, { is: "stored", op: message.op }, effects);
+        sendMessage(from, { kind: "stored", op: message.op }, effects);
         break;
       case "fetch":
-        sendMessage(from, { is: "fetched", op: message.op, state: store.getWithHints(message.key) }, effects);
+        sendMessage(from, { kind: "fetched", op: message.op, state: store.getWithHints(message.key) }, effects);
         break;
       case "stored":
         this.#coordinator.receive(from, message, now, effects);
@@ -198,12 +198,12 @@ export class QuorumCore<State extends Json> implements Core {
         break;
       case "forward":
         if (!store.isNewRequest(from, message.op, effects)) break;
-        this.#coordinator.request(message.request, { is: "node", node: from, op: message.op }, now, effects);
+        this.#coordinator.request(message.request, { kind: "node", node: from, op: message.op }, now, effects);
         break;
       case "handoff":
         if (this.#context.hasBug("quorum-hint-overwrites")) store.replace(message.key, message.state, effects);
         else store.merge(message.key, message.state, effects);
-        sendMessage(from, { is: "stored", op: message.op }, effects);
+        sendMessage(from, { kind: "stored", op: message.op }, effects);
         break;
       case "tree":
       case "leaf":
@@ -232,10 +232,10 @@ export class QuorumCore<State extends Json> implements Core {
     if (key !== null) this.#tombstoneGc.onDelivered(key);
   }
 
-  #store(from: NodeName, message: QuorumMessage<State> & { readonly is: "store" }, effects: Effect[]): void {
+  #store(from: NodeName, message: QuorumMessage<State> & { readonly kind: "store" }, effects: Effect[]): void {
     const { store, hasBug } = this.#context;
     const { op, key, state, for: to } = message;
-    const answer = (): void => void (op === null || sendMessage(from, { is: "stored", op }, effects));
+    const answer = (): void => void (op === null || sendMessage(from, { kind: "stored", op }, effects));
     if (hasBug("quorum-ack-before-fsync")) answer();
     if (to !== undefined) store.storeHint(to, key, state, effects);
     else if (op === null && hasBug("quorum-read-repair-overwrites")) store.replace(key, state, effects);

@@ -42,7 +42,7 @@ export class GossipMembership<State extends Json> {
     const { self, seed, peers } = members;
     this.#heartbeats.set(self, [this.#incarnation, ++this.#rounds]);
     const peer = peers[Math.floor(peers.length * draw(seed, this.#rounds, `gossip ${self} ${this.#incarnation}`))];
-    if (peer !== undefined) sendMessage(peer, { is: "gossip", beats: Object.fromEntries(this.#heartbeats) }, effects);
+    if (peer !== undefined) sendMessage(peer, { kind: "gossip", beats: Object.fromEntries(this.#heartbeats) }, effects);
     const silentMs = SILENT_ROUNDS * (config.membershipMs ?? 0);
     placement.gossipedDown = new Set(
       peers.filter((each) => now.nowMs - (this.#lastGrowthMs.get(each) ?? 0) > silentMs),
@@ -62,6 +62,6 @@ export class GossipMembership<State extends Json> {
 
   #next(effects: Effect[]): void {
     const { membershipMs } = this.#context.config;
-    if (membershipMs !== undefined) effects.push({ is: "timer", name: this.timer, afterMs: membershipMs });
+    if (membershipMs !== undefined) effects.push({ kind: "timer", name: this.timer, afterMs: membershipMs });
   }
 }

@@ -32,7 +32,7 @@ export class HintedHandoff<State extends Json> {
 
   start(effects: Effect[]): void {
     const { hintedHandoffMs } = this.#context.config;
-    if (hintedHandoffMs !== undefined) effects.push({ is: "timer", name: this.timer, afterMs: hintedHandoffMs });
+    if (hintedHandoffMs !== undefined) effects.push({ kind: "timer", name: this.timer, afterMs: hintedHandoffMs });
   }
 
   round(effects: Effect[]): void {
@@ -45,7 +45,7 @@ export class HintedHandoff<State extends Json> {
         if (left-- === 0) break;
         const { op } = this.#deliveryOf(to, key, state);
         offered.push(op);
-        const message: QuorumMessage<State> = { is: "handoff", op, key, state };
+        const message: QuorumMessage<State> = { kind: "handoff", op, key, state };
         effects.push(delay.send(to, message));
       }
     }

@@ -99,14 +99,14 @@ export class KeyStore<State extends Json> {
   /** Replaces the state without merging. */
   replace(key: string, state: State, effects: Effect[]): void {
     this.#put(key, state);
-    effects.push({ is: "persist", entry: { key, state } });
+    effects.push({ kind: "persist", entry: { key, state } });
   }
 
   /** Removes the key and leaves no tombstone. */
   drop(key: string, effects: Effect[]): void {
     if (!this.#states.has(key)) return;
     this.#removeKey(key);
-    effects.push({ is: "persist", entry: { key, gone: true } });
+    effects.push({ kind: "persist", entry: { key, gone: true } });
   }
 
   /** Stores a hint for a replica that seems to be down. */
@@ -116,7 +116,7 @@ export class KeyStore<State extends Json> {
     const merged = held === null ? state : this.#versioning.merge(held, state);
     if (merged === held) return;
     hints.set(key, merged);
-    effects.push({ is: "persist", entry: { key, state: merged, for: to } });
+    effects.push({ kind: "persist", entry: { key, state: merged, for: to } });
     this.onHint(to, key);
   }
 
@@ -124,7 +124,7 @@ export class KeyStore<State extends Json> {
   removeHint(to: NodeName, key: string, state: State, effects: Effect[]): void {
     if (this.#hints.get(to)?.get(key) !== state) return;
     this.#deleteHint(to, key);
-    effects.push({ is: "persist", entry: { key, for: to, gone: true } });
+    effects.push({ kind: "persist", entry: { key, for: to, gone: true } });
   }
 
   /**
@@ -134,7 +134,7 @@ export class KeyStore<State extends Json> {
     const known = this.#seenRequests.get(asked);
     if (known !== undefined && (op <= known.floor || known.ops.has(op))) return false;
     this.#remember(asked, op);
-    effects.push({ is: "persist", entry: { asked, op } });
+    effects.push({ kind: "persist", entry: { asked, op } });
     return true;
   }
 
@@ -147,7 +147,7 @@ export class KeyStore<State extends Json> {
     if (this.#lostSequence) {
       this.#lostSequence = false;
       this.#writerGeneration++;
-      effects.push({ is: "persist", entry: { epoch: this.#writerGeneration } });
+      effects.push({ kind: "persist", entry: { epoch: this.#writerGeneration } });
     }
     return this.writerName;
   }

@@ -15,42 +15,42 @@ export type QuorumMessage<State extends Json> =
    * replica, which seems to be down.
    */
   | {
-      readonly is: "store";
+      readonly kind: "store";
       readonly op: number | null;
       readonly key: string;
       readonly state: State;
       readonly for?: NodeName;
     }
-  | { readonly is: "stored"; readonly op: number }
+  | { readonly kind: "stored"; readonly op: number }
   /** Remove this key without a tombstone. The reply is `stored`. */
-  | { readonly is: "remove"; readonly op: number; readonly key: string }
-  | { readonly is: "fetch"; readonly op: number; readonly key: string }
-  | { readonly is: "fetched"; readonly op: number; readonly state: State | null }
+  | { readonly kind: "remove"; readonly op: number; readonly key: string }
+  | { readonly kind: "fetch"; readonly op: number; readonly key: string }
+  | { readonly kind: "fetched"; readonly op: number; readonly state: State | null }
   /** Sent to a replica of the key by a node that is none: coordinate this request. */
-  | { readonly is: "forward"; readonly op: number; readonly request: CoordinatedRequest }
-  | { readonly is: "forwarded"; readonly op: number; readonly reply: Reply }
+  | { readonly kind: "forward"; readonly op: number; readonly request: CoordinatedRequest }
+  | { readonly kind: "forwarded"; readonly op: number; readonly reply: Reply }
   /** A hint, or a key that belongs to the receiver since a ring change. The reply is `stored`. */
-  | { readonly is: "handoff"; readonly op: number; readonly key: string; readonly state: State }
+  | { readonly kind: "handoff"; readonly op: number; readonly key: string; readonly state: State }
   /** Anti-entropy: the hashes of the sixteen children of a node of the Merkle tree. */
-  | { readonly is: "tree"; readonly prefix: string; readonly hashes: readonly string[] }
+  | { readonly kind: "tree"; readonly prefix: string; readonly hashes: readonly string[] }
   /** Anti-entropy: all keys of a leaf with the digests of their states. */
-  | { readonly is: "leaf"; readonly prefix: string; readonly digests: { readonly [key: string]: string } }
+  | { readonly kind: "leaf"; readonly prefix: string; readonly digests: { readonly [key: string]: string } }
   /** Anti-entropy: send the states of these keys. */
-  | { readonly is: "want"; readonly keys: readonly string[] }
+  | { readonly kind: "want"; readonly keys: readonly string[] }
   /** Before collecting tombstones: does the receiver hold a value that one of these tombstones deletes? */
-  | { readonly is: "tombstones"; readonly op: number; readonly keys: readonly string[] }
-  | { readonly is: "alive"; readonly op: number; readonly keys: readonly string[] }
+  | { readonly kind: "tombstones"; readonly op: number; readonly keys: readonly string[] }
+  | { readonly kind: "alive"; readonly op: number; readonly keys: readonly string[] }
   /** The greatest heartbeat that the sender knows of each node. */
-  | { readonly is: "gossip"; readonly beats: { readonly [node: NodeName]: Heartbeat } }
+  | { readonly kind: "gossip"; readonly beats: { readonly [node: NodeName]: Heartbeat } }
   /**
    * From the ring coordinator: the current view. The reply is `viewed` with its version, once the receiver has
    * completed its step.
    */
-  | { readonly is: "view"; readonly view: RingView }
-  | { readonly is: "viewed"; readonly at: number }
+  | { readonly kind: "view"; readonly view: RingView }
+  | { readonly kind: "viewed"; readonly at: number }
   /** To the ring coordinator: a client's request to change the ring. The reply is `changed`. */
-  | { readonly is: "change"; readonly op: number; readonly change: RingChange }
-  | { readonly is: "changed"; readonly op: number; readonly reply: Reply };
+  | { readonly kind: "change"; readonly op: number; readonly change: RingChange }
+  | { readonly kind: "changed"; readonly op: number; readonly reply: Reply };
 
 /** Compared by incarnation first, then by number. */
 export type Heartbeat = readonly [incarnation: number, heartbeat: number];
@@ -65,7 +65,7 @@ const isHeartbeat = (json: Json): boolean => isArray(json) && json.length === 2 
 const isRingChange = (json: Json | undefined): boolean =>
   isObject(json) && (json["change"] === "add" || json["change"] === "remove") && isName(json["node"]);
 
-const GUARDS: { readonly [is in QuorumMessage<Json>["is"]]: Guard<Json> } = {
+const GUARDS: { readonly [kind in QuorumMessage<Json>["kind"]]: Guard<Json> } = {
   store: ({ op, key, state, for: to }, isState) =>
     (op === null || isCount(op)) && isName(key) && isState(state) && (to === undefined || isName(to)),
   stored: ({ op }) => isCount(op),
@@ -94,9 +94,9 @@ export function decodeMessage<State extends Json>(
   isState: (json: Json | undefined) => json is State,
 ): QuorumMessage<State> | null {
   if (!isObject(json)) return null;
-  const { is } = json;
-  if (typeof is !== "string" || !Object.hasOwn(GUARDS, is)) return null;
-  const guard = GUARDS[is as QuorumMessage<Json>["is"]]; // `is` is one of its keys, as checked above
+  const { kind } = json;
+  if (typeof kind !== "string" || !Object.hasOwn(GUARDS, kind)) return null;
+  const guard = GUARDS[kind as QuorumMessage<Json>["kind"]]; // `kind` is one of its keys, as checked above
   // The guard checked every field of this kind of message.
   return guard(json, isState) ? (json as unknown as QuorumMessage<State>) : null;
 }

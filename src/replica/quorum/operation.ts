@@ -7,8 +7,8 @@ import type { CoordinatedRequest } from "./message.js";
 
 /** A client of this node, or another node that forwarded a client's request. */
 export type Requester =
-  | { readonly is: "client"; readonly id: number }
-  | { readonly is: "node"; readonly node: NodeName; readonly op: number };
+  | { readonly kind: "client"; readonly id: number }
+  | { readonly kind: "node"; readonly node: NodeName; readonly op: number };
 
 /** Replicas of which at least `needed` must answer. */
 export interface Quorum {
@@ -31,7 +31,7 @@ function describeProgress(quorums: readonly Quorum[], answered: ReadonlySet<Node
 }
 
 export interface PendingWrite<State> {
-  readonly is: "write";
+  readonly kind: "write";
   readonly requester: Requester;
   readonly key: string;
   /** null: the key is removed without a tombstone. */
@@ -49,7 +49,7 @@ export interface PendingWrite<State> {
 }
 
 export interface PendingRead<State> {
-  readonly is: "read";
+  readonly kind: "read";
   readonly requester: Requester;
   readonly key: string;
   /** The cas or delete that follows this read; null for a plain read. */
@@ -67,7 +67,7 @@ export interface PendingRead<State> {
 }
 
 interface PendingForward {
-  readonly is: "forward";
+  readonly kind: "forward";
   readonly requester: Requester;
   readonly request: CoordinatedRequest;
   readonly to: NodeName;
@@ -76,8 +76,8 @@ interface PendingForward {
 export type PendingOperation<State extends Json> = PendingWrite<State> | PendingRead<State> | PendingForward;
 
 export function sendReply(requester: Requester, reply: Reply, effects: Effect[]): void {
-  if (requester.is === "client") effects.push({ is: "reply", id: requester.id, reply });
-  else sendMessage(requester.node, { is: "forwarded", op: requester.op, reply }, effects);
+  if (requester.kind === "client") effects.push({ kind: "reply", id: requester.id, reply });
+  else sendMessage(requester.node, { kind: "forwarded", op: requester.op, reply }, effects);
 }
 
 export const OK_REPLY: Reply = { ok: true, value: null };
@@ -88,10 +88,10 @@ export function mismatchReply(found: Json): Reply {
 
 /** The reply to an operation whose deadline has passed. */
 export function timeoutReply<State extends Json>(open: PendingOperation<State>): Reply {
-  if (open.is === "forward") {
+  if (open.kind === "forward") {
     return { ok: false, error: "partial", message: `${open.to}, which should do it, did not answer in time` };
   }
-  if (open.is === "write") {
+  if (open.kind === "write") {
     const message = `stored at ${describeProgress(open.quorums, open.storedFor)} replicas in time`;
     return { ok: false, error: "partial", message };
   }

@@ -128,7 +128,7 @@ export class RangeTransfer<State extends Json> {
 
   #send(transfer: KeyTransfer<State>, nowMs: number, effects: Effect[]): void {
     const { op, key, state } = transfer;
-    const message: QuorumMessage<State> = { is: "handoff", op, key, state };
+    const message: QuorumMessage<State> = { kind: "handoff", op, key, state };
     transfer.sentMs = nowMs;
     for (const node of transfer.to) effects.push(this.#context.delay.send(node, message));
   }

@@ -40,7 +40,7 @@ export interface RingCoordinatorOptions<State extends Json> {
 
 type Heard<State extends Json> = Extract<
   QuorumMessage<State>,
-  { readonly is: "view" | "viewed" | "change" | "changed" }
+  { readonly kind: "view" | "viewed" | "change" | "changed" }
 >;
 
 export class RingCoordinator<State extends Json> {
@@ -69,20 +69,20 @@ export class RingCoordinator<State extends Json> {
   }
 
   request(id: number, change: RingChange, now: Now, effects: Effect[]): void {
-    const requester: Requester = { is: "client", id };
+    const requester: Requester = { kind: "client", id };
     if (this.#isCoordinator) return this.#change(requester, change, now, effects);
     const op = this.#context.incarnation.nextOp();
     this.#open.add(op, requester, now.nowMs, effects);
-    sendMessage(this.#coordinator, { is: "change", op, change }, effects);
+    sendMessage(this.#coordinator, { kind: "change", op, change }, effects);
   }
 
   receive(from: NodeName, message: Heard<State>, now: Now, effects: Effect[]): void {
     const { view } = this.#context.placement;
-    switch (message.is) {
+    switch (message.kind) {
       case "view":
         if (message.view.at > view.at) this.#adopt(message.view, effects);
         // The sender lost its disk: a node that was only restarted still has its latest view.
-        else if (message.view.at < view.at) sendMessage(from, { is: "view", view }, effects);
+        else if (message.view.at < view.at) sendMessage(from, { kind: "view", view }, effects);
         this.#hasReported = false;
         break;
       case "viewed":
@@ -90,7 +90,7 @@ export class RingCoordinator<State extends Json> {
         break;
       case "change":
         if (!this.#context.store.isNewRequest(from, message.op, effects)) break;
-        this.#change({ is: "node", node: from, op: message.op }, message.change, now, effects);
+        this.#change({ kind: "node", node: from, op: message.op }, message.change, now, effects);
         break;
       case "changed": {
         const requester = this.#open.get(message.op);
@@ -104,7 +104,7 @@ export class RingCoordinator<State extends Json> {
   /** Sends the view to a node that may have lost its disk. */
   connected(peer: NodeName, effects: Effect[]): void {
     const { view } = this.#context.placement;
-    if (view.at > 0) sendMessage(peer, { is: "view", view }, effects);
+    if (view.at > 0) sendMessage(peer, { kind: "view", view }, effects);
   }
 
   /** Must be called after every input, because the input may have completed a step. */
@@ -115,7 +115,7 @@ export class RingCoordinator<State extends Json> {
       if (this.#allHaveCompleted) this.#advance(effects);
     } else if (!this.#hasReported && this.#hasCompleted) {
       this.#hasReported = true;
-      sendMessage(this.#coordinator, { is: "viewed", at: view.at }, effects);
+      sendMessage(this.#coordinator, { kind: "viewed", at: view.at }, effects);
     }
     this.#arm(effects);
   }
@@ -186,7 +186,7 @@ export class RingCoordinator<State extends Json> {
 
   #adopt(view: RingView, effects: Effect[]): void {
     const entry: ViewEntry = { view };
-    effects.push({ is: "persist", entry });
+    effects.push({ kind: "persist", entry });
     this.#setView(view);
     this.#parts.onNewView();
     this.#parts.transfer.restartIfChanged();
@@ -201,7 +201,7 @@ export class RingCoordinator<State extends Json> {
   #sendView(effects: Effect[]): void {
     const { placement, members } = this.#context;
     for (const peer of members.peers) {
-      if (!this.#completedBy.has(peer)) sendMessage(peer, { is: "view", view: placement.view }, effects);
+      if (!this.#completedBy.has(peer)) sendMessage(peer, { kind: "view", view: placement.view }, effects);
     }
   }
 
@@ -209,7 +209,7 @@ export class RingCoordinator<State extends Json> {
     const busy = this.#isCoordinator && this.#context.placement.view.at > 0 && !this.#allHaveCompleted;
     if (this.#armed || (!busy && this.#parts.transfer.isDone)) return;
     this.#armed = true;
-    effects.push({ is: "timer", name: this.timer, afterMs: ROUND_MS });
+    effects.push({ kind: "timer", name: this.timer, afterMs: ROUND_MS });
   }
 
   #timeoutReply(): Reply {
@@ -228,8 +228,8 @@ export class RingCoordinator<State extends Json> {
 }
 
 function answer(requester: Requester, reply: Reply, effects: Effect[]): void {
-  if (requester.is === "client") effects.push({ is: "reply", id: requester.id, reply });
-  else sendMessage(requester.node, { is: "changed", op: requester.op, reply }, effects);
+  if (requester.kind === "client") effects.push({ kind: "reply", id: requester.id, reply });
+  else sendMessage(requester.node, { kind: "changed", op: requester.op, reply }, effects);
 }
 
 const bad = (message: string): Reply => ({ ok: false, error: "bad-request", message });

@@ -118,7 +118,7 @@ export class TombstoneGc<State extends Json> {
     if (tombstones.size === 0) return;
     const keys = [...tombstones.keys()];
     for (const peer of members.peers)
-      if (!answeredBy.has(peer)) sendMessage(peer, { is: "tombstones", op, keys }, effects);
+      if (!answeredBy.has(peer)) sendMessage(peer, { kind: "tombstones", op, keys }, effects);
   }
 
   #moveBack(key: string): void {
@@ -143,7 +143,7 @@ export class TombstoneGc<State extends Json> {
       const kept = [...store.hints.values()].map((hints) => hints.get(key) ?? null);
       return [store.get(key), ...kept].some((state) => state !== null && versioning.deletedMs(state) === null);
     });
-    sendMessage(from, { is: "alive", op, keys: stillHeld }, effects);
+    sendMessage(from, { kind: "alive", op, keys: stillHeld }, effects);
   }
 
   receiveReply(from: NodeName, op: number, keys: readonly string[], effects: Effect[]): void {
@@ -171,6 +171,6 @@ export class TombstoneGc<State extends Json> {
   #next(effects: Effect[]): void {
     const { tombstoneGcMs } = this.#context.config;
     if (tombstoneGcMs === undefined) return;
-    effects.push({ is: "timer", name: this.timer, afterMs: Math.max(ROUND_MS_MIN, tombstoneGcMs / 10) });
+    effects.push({ kind: "timer", name: this.timer, afterMs: Math.max(ROUND_MS_MIN, tombstoneGcMs / 10) });
   }
 }

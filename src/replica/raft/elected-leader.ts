@@ -57,9 +57,9 @@ export class ElectedLeaderCore implements Core {
   step(input: Input): readonly Effect[] {
     const effects: Effect[] = [];
     const context: StepContext = { nowMs: input.nowMs, clockMs: input.clockMs, effects };
-    if (input.is === "request") this.#request(input, context);
-    else if (input.is === "timer" && input.name === this.#promotions.timer) this.#expirePromotions(context);
-    else if (input.is === "timer" && input.name === this.#executor?.timer) this.#executor.runDueSteps(context);
+    if (input.kind === "request") this.#request(input, context);
+    else if (input.kind === "timer" && input.name === this.#promotions.timer) this.#expirePromotions(context);
+    else if (input.kind === "timer" && input.name === this.#executor?.timer) this.#executor.runDueSteps(context);
     else effects.push(...this.#raft.step(input));
     this.#observeLeader(context);
     return effects;
@@ -73,9 +73,9 @@ export class ElectedLeaderCore implements Core {
     return context.effects;
   }
 
-  #request(input: Input & { readonly is: "request" }, context: StepContext): void {
+  #request(input: Input & { readonly kind: "request" }, context: StepContext): void {
     const { id, request } = input;
-    const answer = (reply: Reply): void => void context.effects.push({ is: "reply", id, reply });
+    const answer = (reply: Reply): void => void context.effects.push({ kind: "reply", id, reply });
     const { stateMachine } = this.#raft.state;
     const isLocal = this.#config.readFrom === "any";
     if (request.op === "dump") context.effects.push(...this.#raft.step(input));
@@ -101,12 +101,12 @@ export class ElectedLeaderCore implements Core {
       leadership === null
         ? { ok: false, error: "no-quorum", message: `${leader} leads term ${state.term}` }
         : { ok: true, value: { leader, term: state.term } };
-    for (const id of this.#promotions.drain()) context.effects.push({ is: "reply", id, reply });
+    for (const id of this.#promotions.drain()) context.effects.push({ kind: "reply", id, reply });
   }
 
   #expirePromotions({ nowMs, effects }: StepContext): void {
     const reply: Reply = { ok: false, error: "no-quorum", message: "no majority voted for it in time" };
-    for (const id of this.#promotions.expire(nowMs, effects)) effects.push({ is: "reply", id, reply });
+    for (const id of this.#promotions.expire(nowMs, effects)) effects.push({ kind: "reply", id, reply });
   }
 
   #health(): Json {
@@ -171,7 +171,7 @@ class Executor {
 
   /** This node no longer leads. */
   end(reply: Reply, { effects }: StepContext): void {
-    this.#transactions.abortAll((id) => effects.push({ is: "reply", id, reply }));
+    this.#transactions.abortAll((id) => effects.push({ kind: "reply", id, reply }));
   }
 
   #valueOf(key: string): Json {
@@ -201,7 +201,7 @@ class Executor {
     const effects: Effect[] = [];
     work(effects);
     for (const effect of effects) {
-      if (effect.is === "reply") this.#hold(effect.id, effect.reply, this.#state.entries.lastIndex);
+      if (effect.kind === "reply") this.#hold(effect.id, effect.reply, this.#state.entries.lastIndex);
       else this.#context.effects.push(effect);
     }
   }

@@ -25,10 +25,10 @@ export type VoterChange = { readonly kind: "add" | "remove"; readonly node: Node
 /** A request that was not answered yet. */
 type Pending =
   /** `reply`: the reply when the entry is committed. null: what the state machine returns. */
-  | { readonly is: "write"; readonly id: number; readonly index: number; readonly reply: Reply | null }
-  | { readonly is: "read"; readonly id: number; readonly round: number; readonly read: RaftRead }
+  | { readonly kind: "write"; readonly id: number; readonly index: number; readonly reply: Reply | null }
+  | { readonly kind: "read"; readonly id: number; readonly round: number; readonly read: RaftRead }
   /** `from`: before the node becomes a voter, it must have all entries up to this index. */
-  | { readonly is: "change"; readonly id: number; readonly change: VoterChange; readonly from: number };
+  | { readonly kind: "change"; readonly id: number; readonly change: VoterChange; readonly from: number };
 
 export interface RaftLeaderOptions {
   readonly config: RaftConfig;
@@ -99,13 +99,13 @@ export class RaftLeader {
     const { session } = command;
     const previousReply = session === undefined ? null : this.#findReply(session);
     if (previousReply === null) this.propose(id, command, context);
-    else context.effects.push({ is: "reply", id, reply: previousReply });
+    else context.effects.push({ kind: "reply", id, reply: previousReply });
   }
 
   /** Appends an entry, and replies when it is committed. Returns its index. */
   propose(id: number, command: RaftWrite, context: StepContext, reply: Reply | null = null): number {
     const { index } = this.#state.append(command, context.effects);
-    this.#writes.set(index, this.#addPending({ is: "write", id, index, reply }, context));
+    this.#writes.set(index, this.#addPending({ kind: "write", id, index, reply }, context));
     for (const name of this.#followers.names) this.#send(name, context);
     this.#advance(context);
     return index;
@@ -124,17 +124,17 @@ export class RaftLeader {
     const { config, hasBug } = this.#options;
     const isLeased = config.read === "lease" && this.#lease.holds(context) && this.#canRead();
     if (isLeased || hasBug("no-read-index")) {
-      context.effects.push({ is: "reply", id, reply: read.reply() });
+      context.effects.push({ kind: "reply", id, reply: read.reply() });
       return;
     }
     const isIdle = this.#confirmed === this.#round;
-    this.#reads.add(this.#addPending({ is: "read", id, read, round: this.#round + 1 }, context));
+    this.#reads.add(this.#addPending({ kind: "read", id, read, round: this.#round + 1 }, context));
     // Otherwise wait for the current round. All reads that arrive meanwhile share the next one.
     if (isIdle) this.sendHeartbeats(context);
   }
 
   changeVoters(id: number, change: VoterChange, context: StepContext): void {
-    const answer = (reply: Reply): void => void context.effects.push({ is: "reply", id, reply });
+    const answer = (reply: Reply): void => void context.effects.push({ kind: "reply", id, reply });
     const { voters } = this.#state.entries;
     const votes = voters.includes(change.node);
     if (votes === (change.kind === "add")) answer({ ok: true, value: voters });
@@ -145,7 +145,7 @@ export class RaftLeader {
     } else if (this.#options.hasBug("config-not-logged")) answer(this.#broadcastVoters(change, context));
     else {
       const from = this.#state.entries.lastIndex;
-      this.#change = this.#addPending({ is: "change", id, change, from }, context);
+      this.#change = this.#addPending({ kind: "change", id, change, from }, context);
       this.#advance(context);
     }
   }
@@ -154,11 +154,11 @@ export class RaftLeader {
   #broadcastVoters(change: VoterChange, { effects }: StepContext): Reply {
     const voters = changed(this.#state.entries.voters, change);
     this.#state.entries.overrideVoters(voters);
-    for (const to of this.#followers.names) effects.push({ is: "send", to, message: { is: "voters", voters } });
+    for (const to of this.#followers.names) effects.push({ kind: "send", to, message: { kind: "voters", voters } });
     return { ok: true, value: voters };
   }
 
-  receiveReply(from: NodeName, message: RaftMessage & { readonly is: "appended" }, context: StepContext): void {
+  receiveReply(from: NodeName, message: RaftMessage & { readonly kind: "appended" }, context: StepContext): void {
     const follower = this.#followers.get(from);
     if (follower === undefined) return;
     follower.heardMs = context.nowMs;
@@ -212,7 +212,7 @@ export class RaftLeader {
     const round = this.#round;
     if (follower.next <= entries.baseIndex && this.#canSendSnapshot(follower, context)) {
       follower.snapshotMs = context.nowMs;
-      const message: RaftMessage = { is: "snapshot", term, snapshot, round };
+      const message: RaftMessage = { kind: "snapshot", term, snapshot, round };
       context.effects.push(this.#options.delay.send(to, message));
       return;
     }
@@ -220,8 +220,8 @@ export class RaftLeader {
     const prevIndex = follower.next <= entries.baseIndex ? 0 : follower.next - 1;
     const prevTerm = entries.termOf(prevIndex) ?? 0;
     const rest = prevIndex === 0 && entries.baseIndex > 0 ? [] : entries.from(prevIndex + 1, ENTRIES_MAX);
-    const message: RaftMessage = { is: "append", term, prevIndex, prevTerm, entries: rest, commit, round };
-    if (rest.length === 0) context.effects.push({ is: "send", to, message });
+    const message: RaftMessage = { kind: "append", term, prevIndex, prevTerm, entries: rest, commit, round };
+    if (rest.length === 0) context.effects.push({ kind: "send", to, message });
     else context.effects.push(this.#options.delay.send(to, message));
     if (follower.next === follower.match + 1) follower.unacked = { from: follower.next, sinceMs: context.nowMs };
     // Optimistic: if the message is lost, the follower rejects the next one.
@@ -263,7 +263,7 @@ export class RaftLeader {
       this.#writes.delete(entry.index);
       const write = this.#pending.get(key);
       this.#pending.delete(key);
-      if (write?.is === "write") context.effects.push({ is: "reply", id: write.id, reply: write.reply ?? reply });
+      if (write?.kind === "write") context.effects.push({ kind: "reply", id: write.id, reply: write.reply ?? reply });
     });
   }
 
@@ -277,11 +277,11 @@ export class RaftLeader {
     let waits = false;
     for (const key of this.#reads) {
       const pending = this.#pending.get(key);
-      if (pending?.is !== "read") this.#reads.delete(key);
+      if (pending?.kind !== "read") this.#reads.delete(key);
       else if (pending.round <= this.#confirmed && pending.read.index <= this.#state.commit) {
         this.#pending.delete(key);
         this.#reads.delete(key);
-        context.effects.push({ is: "reply", id: pending.id, reply: pending.read.reply() });
+        context.effects.push({ kind: "reply", id: pending.id, reply: pending.read.reply() });
       } else waits ||= pending.round > this.#confirmed;
     }
     if (waits && this.#confirmed === this.#round) this.sendHeartbeats(context);
@@ -305,7 +305,7 @@ export class RaftLeader {
   #tryChange(context: StepContext): void {
     if (this.#change === null) return;
     const pending = this.#pending.get(this.#change);
-    if (pending?.is !== "change") {
+    if (pending?.kind !== "change") {
       this.#change = null;
       return;
     }
@@ -318,7 +318,7 @@ export class RaftLeader {
     const voters = changed(entries.voters, change);
     const { index } = this.#state.append({ op: "voters", voters }, context.effects);
     // The same key keeps the deadline.
-    this.#pending.add(this.#change, { is: "write", id, index, reply: null }, context.nowMs, context.effects);
+    this.#pending.add(this.#change, { kind: "write", id, index, reply: null }, context.nowMs, context.effects);
     this.#writes.set(index, this.#change);
     this.#change = null;
     for (const name of this.#followers.names) this.#send(name, context);
@@ -327,8 +327,12 @@ export class RaftLeader {
 
   expire(context: StepContext): void {
     for (const pending of this.#pending.expire(context.nowMs, context.effects)) {
-      if (pending.is === "write") this.#writes.delete(pending.index);
-      context.effects.push({ is: "reply", id: pending.id, reply: unfinished(pending, "no majority answered in time") });
+      if (pending.kind === "write") this.#writes.delete(pending.index);
+      context.effects.push({
+        kind: "reply",
+        id: pending.id,
+        reply: unfinished(pending, "no majority answered in time"),
+      });
     }
   }
 
@@ -336,7 +340,7 @@ export class RaftLeader {
   end(context: StepContext): void {
     for (const pending of this.#pending.drain()) {
       const reply = unfinished(pending, "another leader is being elected");
-      context.effects.push({ is: "reply", id: pending.id, reply });
+      context.effects.push({ kind: "reply", id: pending.id, reply });
     }
   }
 
@@ -352,8 +356,8 @@ export class RaftLeader {
   }
 }
 
-function unfinished({ is }: Pending, why: string): Reply {
-  return is === "write"
+function unfinished({ kind }: Pending, why: string): Reply {
+  return kind === "write"
     ? { ok: false, error: "partial", message: `in the leader's log, and may yet be committed: ${why}` }
     : { ok: false, error: "no-quorum", message: `nothing was done: ${why}` };
 }

@@ -29,7 +29,7 @@ export type RaftMessage =
    * if they still hear a leader (the flag of Ongaro 2014, 4.2.3).
    */
   | {
-      readonly is: "vote";
+      readonly kind: "vote";
       readonly term: number;
       readonly lastIndex: number;
       readonly lastTerm: number;
@@ -38,7 +38,7 @@ export type RaftMessage =
     }
   /** The reply to RequestVote. `requestTerm`: the term of the request. */
   | {
-      readonly is: "voted";
+      readonly kind: "voted";
       readonly term: number;
       readonly requestTerm: number;
       readonly pre: boolean;
@@ -47,10 +47,10 @@ export type RaftMessage =
   /** AppendEntries. */
   | RaftAppend
   /** InstallSnapshot, for followers whose next entry is already compacted. */
-  | { readonly is: "snapshot"; readonly term: number; readonly snapshot: RaftSnapshot; readonly round: number }
+  | { readonly kind: "snapshot"; readonly term: number; readonly snapshot: RaftSnapshot; readonly round: number }
   /** The reply to both. ok: the log matches up to `index`. Not ok: it does not, continue from `index`. */
   | {
-      readonly is: "appended";
+      readonly kind: "appended";
       readonly term: number;
       readonly ok: boolean;
       readonly index: number;
@@ -60,12 +60,12 @@ export type RaftMessage =
    * Rejects an append or a snapshot of an earlier term. This does not acknowledge the round, because the sender may
    * have become the leader of a later term since (P4).
    */
-  | { readonly is: "late"; readonly term: number }
+  | { readonly kind: "late"; readonly term: number }
   /** Only sent with the planted bug `raft-config-not-logged`: the new voters. */
-  | { readonly is: "voters"; readonly voters: readonly NodeName[] };
+  | { readonly kind: "voters"; readonly voters: readonly NodeName[] };
 
 export type RaftAppend = {
-  readonly is: "append";
+  readonly kind: "append";
   readonly term: number;
   readonly prevIndex: number;
   readonly prevTerm: number;
@@ -78,21 +78,21 @@ export type RaftAppend = {
 
 export function isRaftMessage(json: Json): json is RaftMessage {
   if (!isObject(json)) return false;
-  const { is, term, index, round, prevIndex, prevTerm, entries, commit, snapshot, voters } = json as Fields;
+  const { kind, term, index, round, prevIndex, prevTerm, entries, commit, snapshot, voters } = json as Fields;
   const { lastIndex, lastTerm, pre, requestTerm, granted, ok } = json as Fields;
-  if (is === "voters") return isNodeNames(voters);
+  if (kind === "voters") return isNodeNames(voters);
   if (!isCount(term)) return false;
-  if (is === "late") return true;
-  if (is === "vote") return isCount(lastIndex) && isCount(lastTerm) && typeof pre === "boolean";
-  if (is === "voted") return isCount(requestTerm) && typeof pre === "boolean" && typeof granted === "boolean";
+  if (kind === "late") return true;
+  if (kind === "vote") return isCount(lastIndex) && isCount(lastTerm) && typeof pre === "boolean";
+  if (kind === "voted") return isCount(requestTerm) && typeof pre === "boolean" && typeof granted === "boolean";
   if (!isCount(round)) return false;
-  if (is === "append") {
+  if (kind === "append") {
     return (
       [prevIndex, prevTerm, commit].every(isCount) && isArray(entries) && entries.every((each) => isRaftEntry(each))
     );
   }
-  if (is === "snapshot") return isRaftSnapshot(snapshot);
-  return is === "appended" && typeof ok === "boolean" && isCount(index);
+  if (kind === "snapshot") return isRaftSnapshot(snapshot);
+  return kind === "appended" && typeof ok === "boolean" && isCount(index);
 }
 
 type Fields = { readonly [field: string]: Json | undefined };

@@ -80,7 +80,7 @@ export class RaftState {
     this.#term = term;
     this.#vote = vote;
     const record = this.#promised();
-    if (record !== null) effects.push({ is: "persist", entry: record });
+    if (record !== null) effects.push({ kind: "persist", entry: record });
   }
 
   /** Appends an entry as the leader. */
@@ -103,7 +103,7 @@ export class RaftState {
 
   #put(entry: RaftEntry, effects: Effect[]): void {
     this.entries.append(entry);
-    effects.push({ is: "persist", entry });
+    effects.push({ kind: "persist", entry });
   }
 
   /** Applies all entries up to this index, and takes a snapshot when one is due. */
@@ -170,7 +170,7 @@ export class RaftState {
     const promised = this.#options.hasBug("compaction-loses-vote") ? null : this.#promised();
     const head: Json = { snapshot: this.#snapshot, base: [baseIndex, baseTerm] };
     const entries: Json[] = [...(promised === null ? [] : [promised]), head, ...this.entries.from(baseIndex + 1)];
-    effects.push({ is: "compact", entries });
+    effects.push({ kind: "compact", entries });
   }
 
   #promised(): Json {

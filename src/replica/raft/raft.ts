@@ -17,7 +17,7 @@ import { type RaftAppend, isRaftMessage, type RaftMessage } from "./message.js";
 import { RaftState } from "./raft-state.js";
 
 type Role = "follower" | "pre-candidate" | "candidate" | "leader";
-type Of<Is extends RaftMessage["is"]> = RaftMessage & { readonly is: Is };
+type Of<Is extends RaftMessage["kind"]> = RaftMessage & { readonly kind: Is };
 
 const ELECTION_TIMER = "election";
 const HEARTBEAT_TIMER = "heartbeat";
@@ -81,7 +81,7 @@ export class RaftCore implements Core {
   step(input: Input): readonly Effect[] {
     const effects: Effect[] = [];
     const context: StepContext = { nowMs: input.nowMs, clockMs: input.clockMs, effects };
-    switch (input.is) {
+    switch (input.kind) {
       case "start":
         this.#start(input.entries, context);
         break;
@@ -112,7 +112,7 @@ export class RaftCore implements Core {
   }
 
   #request(id: number, request: Request, context: StepContext): void {
-    const answer = (reply: Reply): void => void context.effects.push({ is: "reply", id, reply });
+    const answer = (reply: Reply): void => void context.effects.push({ kind: "reply", id, reply });
     if (request.op === "dump") answer({ ok: true, value: this.#state.stateMachine.dump() });
     else if (request.op === "health") answer({ ok: true, value: this.health() });
     else if (this.#leaderState === null) answer(this.notLeader());
@@ -151,12 +151,12 @@ export class RaftCore implements Core {
       return;
     }
     const message = `${node} is not a node of this cluster`;
-    context.effects.push({ is: "reply", id, reply: { ok: false, error: "bad-request", message } });
+    context.effects.push({ kind: "reply", id, reply: { ok: false, error: "bad-request", message } });
   }
 
   #message(from: NodeName, received: RaftMessage, context: StepContext): void {
     const message = this.#hasBug("no-fencing") ? inTerm(this.#state.term, received) : received;
-    switch (message.is) {
+    switch (message.kind) {
       case "vote":
         this.#onRequestVote(from, message, context);
         break;
@@ -253,7 +253,7 @@ export class RaftCore implements Core {
     const { lastIndex, lastTerm } = entries;
     const pre = this.#role === "pre-candidate";
     const message: RaftMessage = {
-      is: "vote",
+      kind: "vote",
       term: pre ? term + 1 : term,
       lastIndex,
       lastTerm,
@@ -261,7 +261,7 @@ export class RaftCore implements Core {
       ...(this.#isForced ? { force: true } : {}),
     };
     for (const to of this.#members.peers) {
-      if (!this.#votes.has(to)) effects.push({ is: "send", to, message });
+      if (!this.#votes.has(to)) effects.push({ kind: "send", to, message });
     }
   }
 
@@ -278,8 +278,8 @@ export class RaftCore implements Core {
       if (this.#state.vote === null) this.#state.setTermAndVote(term, from, context.effects);
       this.#restartElectionTimer(context);
     }
-    const answer: RaftMessage = { is: "voted", term: this.#state.term, requestTerm: term, pre, granted };
-    context.effects.push({ is: "send", to: from, message: answer });
+    const answer: RaftMessage = { kind: "voted", term: this.#state.term, requestTerm: term, pre, granted };
+    context.effects.push({ kind: "send", to: from, message: answer });
   }
 
   #hearsLeader({ nowMs }: StepContext): boolean {
@@ -365,8 +365,8 @@ export class RaftCore implements Core {
   #acceptLeader(from: NodeName, message: RaftAppend | Of<"snapshot">, context: StepContext): boolean {
     const { term } = message;
     if (term < this.#state.term) {
-      const message: RaftMessage = { is: "late", term: this.#state.term };
-      context.effects.push({ is: "send", to: from, message });
+      const message: RaftMessage = { kind: "late", term: this.#state.term };
+      context.effects.push({ kind: "send", to: from, message });
       return false;
     }
     if (term > this.#state.term) this.#state.setTermAndVote(term, null, context.effects);
@@ -404,8 +404,8 @@ export class RaftCore implements Core {
     index: number,
     { effects }: StepContext,
   ): void {
-    const message: RaftMessage = { is: "appended", term: this.#state.term, ok, index, round };
-    effects.push({ is: "send", to, message });
+    const message: RaftMessage = { kind: "appended", term: this.#state.term, ok, index, round };
+    effects.push({ kind: "send", to, message });
   }
 
   // Timers
@@ -422,11 +422,11 @@ export class RaftCore implements Core {
   #armElectionTimer({ nowMs, effects }: StepContext): void {
     if (this.#isArmed) return;
     this.#isArmed = true;
-    effects.push({ is: "timer", name: ELECTION_TIMER, afterMs: this.#electionMs - nowMs });
+    effects.push({ kind: "timer", name: ELECTION_TIMER, afterMs: this.#electionMs - nowMs });
   }
 
   #armHeartbeatTimer({ effects }: StepContext): void {
-    effects.push({ is: "timer", name: HEARTBEAT_TIMER, afterMs: this.#config.heartbeatMs });
+    effects.push({ kind: "timer", name: HEARTBEAT_TIMER, afterMs: this.#config.heartbeatMs });
   }
 
   // Replies
@@ -458,11 +458,13 @@ export class RaftCore implements Core {
 
 /** The planted bug: a message of another term is treated like one of the current term. */
 function inTerm(term: number, message: RaftMessage): RaftMessage {
-  return message.is === "vote" || message.is === "voted" || message.is === "voters" ? message : { ...message, term };
+  return message.kind === "vote" || message.kind === "voted" || message.kind === "voters"
+    ? message
+    : { ...message, term };
 }
 
-function isKept({ is }: Effect): boolean {
-  return is === "persist" || is === "compact";
+function isKept({ kind }: Effect): boolean {
+  return kind === "persist" || kind === "compact";
 }
 
 /** The planted bug: messages and replies leave before the entries that they depend on are durable. */

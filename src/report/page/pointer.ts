@@ -23,7 +23,7 @@ export const listenToPointer = (options: PointerOptions): void => {
   const { timeline, signal, view } = options;
   const plot = document.getElementById("plot") as HTMLCanvasElement;
   const tip = document.getElementById("tip") as HTMLElement;
-  let drag: { readonly is: "zoom" | "pan"; readonly from: number; last: number } | null = null;
+  let drag: { readonly kind: "zoom" | "pan"; readonly from: number; last: number } | null = null;
   // A separate element, because redrawing the timeline for every move would be slow.
   const cursor = document.getElementById("cursor") as HTMLElement;
   const showCursor = (x: number | null, dragFrom: number | null): void => {
@@ -39,7 +39,7 @@ export const listenToPointer = (options: PointerOptions): void => {
     "pointerdown",
     (event) => {
       const isPan = event.pointerType === "touch" || event.shiftKey || event.button === 1;
-      drag = { is: isPan ? "pan" : "zoom", from: event.offsetX, last: event.offsetX };
+      drag = { kind: isPan ? "pan" : "zoom", from: event.offsetX, last: event.offsetX };
       plot.setPointerCapture(event.pointerId);
       tip.hidden = true;
     },
@@ -49,11 +49,11 @@ export const listenToPointer = (options: PointerOptions): void => {
     "pointermove",
     (event) => {
       const { offsetX: x, offsetY: y } = event;
-      if (drag?.is === "pan") {
+      if (drag?.kind === "pan") {
         options.pan(timeAt(drag.last) - timeAt(x));
         drag.last = x;
       }
-      showCursor(event.pointerType === "touch" ? null : x, drag?.is === "zoom" ? drag.from : null);
+      showCursor(event.pointerType === "touch" ? null : x, drag?.kind === "zoom" ? drag.from : null);
       const text = drag === null ? options.describe(timeline.hit(view(), x, y)) : null;
       tip.hidden = text === null;
       if (text === null) return;
@@ -73,7 +73,7 @@ export const listenToPointer = (options: PointerOptions): void => {
       if (ended === null) return;
       showCursor(x, null);
       if (Math.abs(x - ended.from) < CLICK) options.choose(timeline.hit(view(), x, y));
-      else if (ended.is === "zoom") options.zoomTo(timeAt(Math.min(x, ended.from)), timeAt(Math.max(x, ended.from)));
+      else if (ended.kind === "zoom") options.zoomTo(timeAt(Math.min(x, ended.from)), timeAt(Math.max(x, ended.from)));
     },
     { signal },
   );

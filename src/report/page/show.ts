@@ -137,7 +137,7 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
     const width = view.to - view.from;
     const isOutside = start < view.from || start > view.to;
     change({
-      selected: { is: "operation", position },
+      selected: { kind: "operation", position },
       tab: "why",
       ...(isOutside ? { from: start - width / 2, to: start + width / 2 } : {}),
     });
@@ -165,7 +165,7 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
     const fault = payload.faults.find((each) => each.id === id);
     if (fault === undefined) return;
     const margin = (fault.to - fault.from) * 0.15;
-    change({ selected: { is: "fault", id }, tab: "why", from: fault.from - margin, to: fault.to + margin });
+    change({ selected: { kind: "fault", id }, tab: "why", from: fault.from - margin, to: fault.to + margin });
   };
 
   /** Actions for clicks on elements with one of these attributes. */
@@ -223,7 +223,7 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
     change(clampRange(view.from + by, view.to + by, payload.seconds));
   };
   const move = (direction: number): void =>
-    view.selected?.is === "operation" ? stepFrom(view.selected.position, direction) : pan(direction * 0.2);
+    view.selected?.kind === "operation" ? stepFrom(view.selected.position, direction) : pan(direction * 0.2);
   const shortcuts: { readonly [key: string]: () => void } = {
     ArrowLeft: () => move(-1),
     ArrowRight: () => move(1),

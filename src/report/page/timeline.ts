@@ -336,7 +336,7 @@ export class Timeline {
       const y = top(this.#rowOf[i]!, this.#tracks[i]!);
       this.#drawWide(context, { operation: i, level: wide[j + 1]!, left, width, y, height: trackHeight });
     }
-    if (view.selected?.is === "operation") {
+    if (view.selected?.kind === "operation") {
       const i = view.selected.position;
       context.strokeStyle = this.#colour("ink");
       context.lineWidth = 2;

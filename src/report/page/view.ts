@@ -5,7 +5,7 @@ export type Tab = "why" | "checks" | "operations" | "latency" | "setup";
 export const TABS: readonly Tab[] = ["why", "checks", "operations", "latency", "setup"];
 
 type Selection =
-  { readonly is: "operation"; readonly position: number } | { readonly is: "fault"; readonly id: string } | null;
+  { readonly kind: "operation"; readonly position: number } | { readonly kind: "fault"; readonly id: string } | null;
 
 export interface View {
   /** Seconds. */
@@ -59,10 +59,10 @@ export const readAddress = (hash: string, { seconds, violations, find }: Bounds)
     only,
     selected:
       operation !== null
-        ? { is: "operation", position: operation }
+        ? { kind: "operation", position: operation }
         : fault === null
           ? null
-          : { is: "fault", id: fault },
+          : { kind: "fault", id: fault },
     violation: Math.max(0, Math.min(violations - 1, Number(values.get("violation") ?? 1) - 1 || 0)),
     tab: tab ?? "why",
   };
@@ -75,7 +75,7 @@ export const writeAddress = (view: View, { seconds, eventOf }: Bounds): string =
   if (view.rows !== "client") values.set("rows", view.rows);
   if (view.violation > 0) values.set("violation", String(view.violation + 1));
   if (view.tab !== "why") values.set("tab", view.tab);
-  if (view.selected?.is === "operation") values.set("op", String(eventOf(view.selected.position)));
-  if (view.selected?.is === "fault") values.set("fault", view.selected.id);
+  if (view.selected?.kind === "operation") values.set("op", String(eventOf(view.selected.position)));
+  if (view.selected?.kind === "fault") values.set("fault", view.selected.id);
   return values.toString();
 };

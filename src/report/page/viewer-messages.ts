@@ -14,9 +14,9 @@ export interface CheckRequest {
 }
 
 export type CheckResponse =
-  | { readonly is: "progress"; readonly words: string }
+  | { readonly kind: "progress"; readonly words: string }
   | {
-      readonly is: "page";
+      readonly kind: "page";
       readonly title: string;
       /** Markup; data from the file is escaped. */
       readonly body: string;
@@ -24,7 +24,7 @@ export type CheckResponse =
       readonly bytes: Uint8Array<ArrayBuffer>;
     }
   | {
-      readonly is: "problems";
+      readonly kind: "problems";
       readonly problems: readonly { readonly line: number; readonly message: string }[];
       readonly problemCount: number;
     };

@@ -74,12 +74,12 @@ const clear = (): void => {
 };
 
 const handleResponse = async (answer: CheckResponse, name: string): Promise<void> => {
-  if (answer.is === "progress") {
+  if (answer.kind === "progress") {
     showStatus(`${answer.words} … ${escapeInvisible(name)}`);
     return;
   }
   halt();
-  if (answer.is === "problems") {
+  if (answer.kind === "problems") {
     showStatus(`${escapeInvisible(name)} is not a history:`);
     refuse(answer.problems, answer.problemCount);
     return;

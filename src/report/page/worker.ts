@@ -22,7 +22,7 @@ const PIECE = 1 << 20;
 const send = (answer: CheckResponse, transfer: Transferable[] = []): void => postMessage(answer, { transfer });
 
 const check = async ({ name, bytes, workload, map, initial }: CheckRequest): Promise<void> => {
-  send({ is: "progress", words: "Reading" });
+  send({ kind: "progress", words: "Reading" });
   const wanted = VIEWER_WORKLOADS.find((each) => each === workload);
   const reader = new HistoryReader({
     map,
@@ -31,15 +31,15 @@ const check = async ({ name, bytes, workload, map, initial }: CheckRequest): Pro
   for await (const piece of unpack(new Uint8Array(bytes))) reader.push(piece);
   const read = reader.end();
   if (!read.ok) {
-    send({ is: "problems", problems: read.problems, problemCount: read.problemCount });
+    send({ kind: "problems", problems: read.problems, problemCount: read.problemCount });
     return;
   }
-  send({ is: "progress", words: `Checking ${read.history.operations.length.toLocaleString("en-US")} operations` });
+  send({ kind: "progress", words: `Checking ${read.history.operations.length.toLocaleString("en-US")} operations` });
   const { history, verdict, notes } = checkHistory(read, {
     workload: { name: wanted },
     initial: initial === "" ? undefined : parseInitial(initial),
   });
-  send({ is: "progress", words: "Drawing" });
+  send({ kind: "progress", words: "Drawing" });
   const { body, payload, packed } = await renderReportParts({
     config: null,
     schedule: null,
@@ -49,7 +49,7 @@ const check = async ({ name, bytes, workload, map, initial }: CheckRequest): Pro
     notes,
   });
   const title = `${verdict.status}: ${name}`;
-  send({ is: "page", title, body: body.markup, payload, bytes: packed.bytes }, [packed.bytes.buffer]);
+  send({ kind: "page", title, body: body.markup, payload, bytes: packed.bytes }, [packed.bytes.buffer]);
 };
 
 /** Gzip and zstd are detected from the content, not from the name. */
@@ -79,6 +79,6 @@ addEventListener("message", (event: MessageEvent<CheckRequest>) => {
   check(event.data).catch((error: unknown) => {
     const message = `cannot be read: ${errorMessage(error)}`;
     const problems = error instanceof HistoryError ? error.problems : [{ line: 0, message }];
-    send({ is: "problems", problems, problemCount: problems.length });
+    send({ kind: "problems", problems, problemCount: problems.length });
   });
 });

@@ -104,7 +104,7 @@ test("siblings and other operations make the verdict unknown, unless the rest ha
 test("a read may return the initial value of its key", () => {
   const given = programs("rx5 wx1 rx1");
   expect(checkSequential(given).status).toBe("invalid");
-  expect(checkSequential(withInitial(given, { is: "value", value: 5 })).status).toBe("valid");
+  expect(checkSequential(withInitial(given, { kind: "value", value: 5 })).status).toBe("valid");
 });
 
 test("all choices are tried if the constraints alone have no cycle", () => {

@@ -247,7 +247,7 @@ test("checking a view with clocks gives the same result as with edges, on longer
         if (found.writer[node]! >= 0) include(found.writer[node]!);
       };
       const budget = { steps: 0, stepsMax: 1e8 };
-      const slow = saturateView(found, { viewer, edges, streams, budget }).is as "holds" | "broken";
+      const slow = saturateView(found, { viewer, edges, streams, budget }).kind as "holds" | "broken";
       expect(checkView({ sessions: found, streams, given, budget }, viewer)).toBe(slow);
       tally[slow]++;
     }
@@ -264,7 +264,7 @@ test("checking causal memory with clocks gives the same result as with edges, on
     const random = randomSessions(seed + i * 31337, shape, 0.95);
     const found = groupBySession(random);
     const { edges, found: causal } = computeCausalOrder(found);
-    if (causal.is === "cycle" || found.reads === 0) continue;
+    if (causal.kind === "cycle" || found.reads === 0) continue;
     const slow = [...found.processes.keys()].every((viewer) => {
       const own = { from: [...edges.from], to: [...edges.to], by: [...edges.by] };
       const view = {
@@ -273,7 +273,7 @@ test("checking causal memory with clocks gives the same result as with edges, on
         streams: collectSessionWrites(found, "own"),
         budget: { steps: 0, stepsMax: 1e8 },
       };
-      return saturateView(found, view).is === "holds";
+      return saturateView(found, view).kind === "holds";
     });
     const { status } = checkSession(random, "causal-memory");
     tally[status]++;

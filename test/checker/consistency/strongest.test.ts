@@ -23,13 +23,13 @@ const strongest = (...texts: readonly string[]) => {
 test("every name and alias is accepted in any case, and an unknown one lists the known ones", () => {
   for (const name of CONSISTENCY_NAMES) {
     for (const alias of [name, ...CONSISTENCY_MODELS[name].aliases]) {
-      expect(parseConsistencyName(alias.toUpperCase())).toEqual({ is: "model", model: name });
+      expect(parseConsistencyName(alias.toUpperCase())).toEqual({ kind: "model", model: name });
     }
   }
-  expect(parseConsistencyName("read your writes")).toEqual({ is: "model", model: "read-your-writes" });
-  expect(parseConsistencyName("7-atomic")).toEqual({ is: "k-atomic", k: 7 });
+  expect(parseConsistencyName("read your writes")).toEqual({ kind: "model", model: "read-your-writes" });
+  expect(parseConsistencyName("7-atomic")).toEqual({ kind: "k-atomic", k: 7 });
   const unknown = parseConsistencyName("eventual");
-  expect(unknown.is === "problem" && unknown.problem).toMatch(/"eventual": expected linearizable or .*CCv.*k-atomic/);
+  expect(unknown.kind === "problem" && unknown.problem).toMatch(/"eventual": expected linearizable or .*CCv.*k-atomic/);
   expect(() => checkConsistency(programs("wx1 rx1"), "eventual")).toThrow(TypeError);
 });
 

@@ -18,15 +18,15 @@ const check = (initial: Initial | null): string =>
 
 test("a read of an initial value other than null is valid if that value is given or observed", () => {
   expect(check(null)).toBe("invalid");
-  expect(check({ is: "by key", values: { x: 5 } })).toBe("valid");
-  expect(check({ is: "observed" })).toBe("valid");
-  expect(check({ is: "value", value: 5 })).toBe("invalid");
+  expect(check({ kind: "by key", values: { x: 5 } })).toBe("valid");
+  expect(check({ kind: "observed" })).toBe("valid");
+  expect(check({ kind: "value", value: 5 })).toBe("invalid");
 });
 
 test("observed initial values were read before any write of them, and apply to other checkers too", () => {
   expect([...observedInitial(history)]).toEqual([["x", 5]]);
   expect(checkStaleness(history).details.unwritten).toBe(1);
-  expect(checkStaleness(withInitial(history, { is: "observed" })).details.unwritten).toBe(0);
+  expect(checkStaleness(withInitial(history, { kind: "observed" })).details.unwritten).toBe(0);
 });
 
 test("maps can begin with values", () => {
@@ -34,7 +34,7 @@ test("maps can begin with values", () => {
   const read = readHistory(text);
   if (!read.ok) throw new Error(JSON.stringify(read.problems));
   expect(checkLinearizable(read.history).status).toBe("invalid");
-  for (const initial of [{ is: "value", value: 5 }, { is: "observed" }] as const)
+  for (const initial of [{ kind: "value", value: 5 }, { kind: "observed" }] as const)
     expect(checkLinearizable(withInitial(read.history, initial)).status).toBe("valid");
 });
 
@@ -44,7 +44,7 @@ test("counters and semaphores begin with the initial value, which must be a numb
     .join("\n");
   const read = readHistory(text);
   if (!read.ok) throw new Error(JSON.stringify(read.problems));
-  const check = (value: Json): string => checkLinearizable(withInitial(read.history, { is: "value", value })).status;
+  const check = (value: Json): string => checkLinearizable(withInitial(read.history, { kind: "value", value })).status;
   expect([5, 4, "5"].map(check)).toEqual(["valid", "invalid", "unknown"]);
 });
 
@@ -60,9 +60,9 @@ test("reads of the initial value by transactions precede all writes of the key",
   };
   const before = ["[[:r x 0] [:r y 0]]", "[[:w x 1]]"];
   for (const initial of [
-    { is: "value", value: 0 },
-    { is: "by key", values: { x: 0, y: 0 } },
-    { is: "observed" },
+    { kind: "value", value: 0 },
+    { kind: "by key", values: { x: 0, y: 0 } },
+    { kind: "observed" },
   ] as const) {
     expect(check(before, initial)).toBe("valid");
     expect(check([...before, "[[:r y 7]]"], initial)).toBe("invalid");

@@ -308,8 +308,8 @@ describe("another initial value", () => {
   test("leaves the verdict open and is named", () => {
     const text = calls(read(0), write(0), write(5), read(5));
     expect(verdictOf(text)).toMatch(/^unknown: .*held 0 .*--initial 0 /);
-    expect(verdictOf(text, { initial: { is: "observed" } })).toBe("valid");
-    expect(verdictOf(text, { initial: { is: "value", value: null } })).toBe("invalid");
+    expect(verdictOf(text, { initial: { kind: "observed" } })).toBe("valid");
+    expect(verdictOf(text, { initial: { kind: "value", value: null } })).toBe("invalid");
     expect(verdictOf(calls(read(7, { key: "a" }), read(8, { key: "b" })))).toMatch(/^unknown: .*--initial observed/);
     expect(verdictOf(calls(write(4, { error: "timeout" }), read(0)))).toMatch(/^unknown: /);
   });

@@ -44,14 +44,14 @@ test("a level whose own search ran out of budget is decided by another one", () 
   const { committed } = observe(separateWrites(recordSnapshots(2, 30)));
   const strongest = levels.find(({ name }) => name === "strong-session-snapshot-isolation")!;
   const weaker = levels.filter((level) => implies(strongest, level) && level.rule === "prefix");
-  expect(decide(committed, weaker.at(-1)!, 0).is).toBe("unknown");
+  expect(decide(committed, weaker.at(-1)!, 0).kind).toBe("unknown");
   // The last level is searched first.
   const found = decideAll(committed, {
     levels: [strongest, ...weaker],
     known: new Map(),
     stepsMax: (level) => (level === strongest ? 1e8 : 0),
   });
-  expect(weaker.map((level) => found.get(level)?.is)).toEqual(["holds", "holds"]);
+  expect(weaker.map((level) => found.get(level)?.kind)).toEqual(["holds", "holds"]);
 });
 
 test.each([3, 20, 100])("seeing only a part of a transaction with %i writes is found", (size) => {

@@ -52,8 +52,8 @@ test("lost appends are exactly those that are missing in all last reads", () => 
     });
     const events: TxnEvent[] = [];
     lines.forEach(({ f, value, invoked, completed, type }, process) => {
-      const event = (index: number, is: string, result: unknown): TxnEvent =>
-        ({ index, time: index, process, type: is, f: "txn", value: [[f, "x", result]] }) as TxnEvent;
+      const event = (index: number, kind: string, result: unknown): TxnEvent =>
+        ({ index, time: index, process, type: kind, f: "txn", value: [[f, "x", result]] }) as TxnEvent;
       events[invoked] = event(invoked, "invoke", f === "r" ? null : value);
       events[completed] = event(completed, type, value);
     });

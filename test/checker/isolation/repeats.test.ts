@@ -134,7 +134,7 @@ describe("everyday transactions:", () => {
     const checkFrom5 = (picture: string) => {
       const read = readEvents(events(picture), workload);
       if (!read.ok) throw new Error(picture);
-      return check(transactionsOf(withInitial(read.history, { is: "value", value: 5 }))!).status;
+      return check(transactionsOf(withInitial(read.history, { kind: "value", value: 5 }))!).status;
     };
     expect(checkFrom5(serially("r x 5", "w x 1", "w x 5", "r x 5"))).toBe("valid");
     expect(checkFrom5(serially("r x 5", "w x", "r x"))).toBe("valid");

@@ -60,10 +60,10 @@ describe("a streamed history has the same verdict as the whole history:", () => 
       if (!read.ok) throw new Error(context);
       const whole = checkLinearizable(read.history);
       const answer = checkStream(bytes, 1 + Math.floor(draw() * 200))!;
-      seen[answer.is]++;
-      if (answer.is === "declined") continue;
-      expect(answer.is, context).toBe(whole.status);
-      if (answer.is === "valid") {
+      seen[answer.kind]++;
+      if (answer.kind === "declined") continue;
+      expect(answer.kind, context).toBe(whole.status);
+      if (answer.kind === "valid") {
         expect(answer.verdict, context).toEqual(whole);
         continue;
       }
@@ -84,7 +84,7 @@ test("a history with a value written twice is declined", () => {
     [1, "write", 1],
   ]);
   expect(checkStream(new TextEncoder().encode(events.map((e) => `${lineOf(e)}\n`).join("")), 50)).toEqual({
-    is: "declined",
+    kind: "declined",
     because: "a value is written twice",
   });
 });

@@ -18,19 +18,19 @@ function damage(content: Buffer, how: Damage): readonly [string | null, Buffer] 
 const preallocated = Buffer.concat([Buffer.from("first\nsecond\n"), Buffer.alloc(200_000)]);
 
 test("truncating a preallocated file removes data, not only its unused end", () => {
-  const [description, left] = damage(preallocated, { is: "truncate", bytes: 7 });
+  const [description, left] = damage(preallocated, { kind: "truncate", bytes: 7 });
   expect(description).toBe("truncated the last 7 of 13 used bytes");
   expect(left.toString()).toBe("first\n");
 });
 
 test("a flipped bit and a torn write hit the used part of a preallocated file", () => {
-  const [, flipped] = damage(preallocated, { is: "flip" });
+  const [, flipped] = damage(preallocated, { kind: "flip" });
   expect(flipped.subarray(0, 13)).not.toEqual(preallocated.subarray(0, 13));
-  const [, torn] = damage(preallocated, { is: "torn" });
+  const [, torn] = damage(preallocated, { kind: "torn" });
   expect(torn.subarray(0, 19).toString()).toBe("first\nsecond\nsecond");
 });
 
 test("a file without data cannot be damaged", () => {
-  for (const how of [{ is: "truncate", bytes: 7 }, { is: "flip" }, { is: "torn" }] as const)
+  for (const how of [{ kind: "truncate", bytes: 7 }, { kind: "flip" }, { kind: "torn" }] as const)
     expect(damage(Buffer.alloc(100_000), how)[0]).toBe(null);
 });

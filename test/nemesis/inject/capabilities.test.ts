@@ -52,7 +52,7 @@ test("the missing capability is reported", () => {
   expect(why(system, { f: "kill", who: "leader" })).toBe("the system does not report its leader");
   expect(why(system, { f: "kill", who: ["a"], signal: "SIGTERM" })).toBe("no way to terminate a node with SIGTERM");
   expect(why(system, { f: "pause", who: ["a"] })).toBe("no way to pause a node");
-  expect(why(system, { f: "clock", who: ["a"], skew: { is: "rate", rate: 2 } })).toBe(
+  expect(why(system, { f: "clock", who: ["a"], skew: { kind: "rate", rate: 2 } })).toBe(
     "no way to set the clock of a node",
   );
   expect(why(system, { f: "partition", shape: "one", grudge, mode: "reset" })).toBeNull();
@@ -91,12 +91,12 @@ test("an unsupported option is reported with the supported ones", () => {
     damages: ["torn"],
   } as const;
   const whole = target("b", ["kill", "start", "setDisk", "damage"]);
-  const slow: Fault = { f: "disk", who: ["a"], failure: { is: "slow", on: "fsync", delayMs: 5 } };
-  expect(why({ targets: [whole, part] }, { f: "disk", who: ["a"], failure: { is: "full" } })).toBeNull();
+  const slow: Fault = { f: "disk", who: ["a"], failure: { kind: "slow", on: "fsync", delayMs: 5 } };
+  expect(why({ targets: [whole, part] }, { f: "disk", who: ["a"], failure: { kind: "full" } })).toBeNull();
   expect(why({ targets: [whole] }, slow)).toBeNull();
   expect(why({ targets: [whole, part] }, slow)).toBe("unsupported disk failure: slow (supported: full)");
-  const damage = (is: "torn" | "lose-unsynced") =>
-    why({ targets: [part] }, { f: "damage", who: ["a"], damage: { is } });
+  const damage = (kind: "torn" | "lose-unsynced") =>
+    why({ targets: [part] }, { f: "damage", who: ["a"], damage: { kind } });
   expect(damage("torn")).toBeNull();
   expect(damage("lose-unsynced")).toBe("unsupported damage: lose-unsynced (supported: torn)");
 });

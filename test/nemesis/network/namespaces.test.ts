@@ -88,14 +88,14 @@ afterAll(async () => {
 const left = (pid = process.pid): readonly string[] =>
   Object.keys(networkInterfaces()).filter((name) => new RegExp(`^kvt${pid}\\D`).test(name));
 
-async function inject(fault: Fault): Promise<Extract<InjectionResult, { is: "done" }>> {
+async function inject(fault: Fault): Promise<Extract<InjectionResult, { kind: "done" }>> {
   const injector = createInjector({ targets: nodes.map((name) => ({ name })), network: network.faults });
   const done = await injector.inject(fault);
-  if (done.is !== "done") throw new Error(`${done.is}: ${done.why}`);
+  if (done.kind !== "done") throw new Error(`${done.kind}: ${done.why}`);
   return done;
 }
 
-async function undoAndExpectEffective(done: Extract<InjectionResult, { is: "done" }>): Promise<string> {
+async function undoAndExpectEffective(done: Extract<InjectionResult, { kind: "done" }>): Promise<string> {
   await done.undo();
   const { effective, evidence } = await done.evidence();
   expect(effective, evidence).toBe(true);

@@ -10,14 +10,14 @@ const manual = leaderConfig({ failover: "manual", quorumTimeoutMs: 200 });
 /** n1 leads term 1, in which its first entry is committed. */
 function createLeader(config = fenced): SingleNode {
   const node = new SingleNode(config);
-  node.receive("n2", { is: "voted", term: 1, requestTerm: 1, pre: false, granted: true });
+  node.receive("n2", { kind: "voted", term: 1, requestTerm: 1, pre: false, granted: true });
   for (const follower of ["n2", "n3"]) node.receive(follower, appended(1));
   return node;
 }
 
-const appended = (index: number, round = 1): Json => ({ is: "appended", term: 1, ok: true, index, round });
+const appended = (index: number, round = 1): Json => ({ kind: "appended", term: 1, ok: true, index, round });
 const requestVote = (term: number, lastIndex: number, more: object = {}): Json => ({
-  is: "vote",
+  kind: "vote",
   term,
   lastIndex,
   lastTerm: Math.min(lastIndex, 1),
@@ -25,7 +25,7 @@ const requestVote = (term: number, lastIndex: number, more: object = {}): Json =
   ...more,
 });
 const append = (...entries: Json[]): Json => ({
-  is: "append",
+  kind: "append",
   term: 1,
   prevIndex: 0,
   prevTerm: 0,
@@ -36,7 +36,7 @@ const append = (...entries: Json[]): Json => ({
 
 test("the configured leader starts the first election at once, and wins although the others have just started", () => {
   const [request] = sentTo("n2", new SingleNode(fenced).started);
-  expect(request).toMatchObject({ is: "vote", term: 1, pre: false });
+  expect(request).toMatchObject({ kind: "vote", term: 1, pre: false });
   expect(sentTo("n1", new SingleNode(fenced, "n2").receive("n1", request!))).toMatchObject([{ granted: true }]);
 });
 
@@ -68,7 +68,7 @@ test("when a leader is deposed, pending writes are partial, and pending transact
   const node = createLeader();
   node.write("x", 7);
   node.request({ op: "txn", ops: [["append", "l", 1]] });
-  const answers = replies(node.receive("n2", { is: "late", term: 2 }));
+  const answers = replies(node.receive("n2", { kind: "late", term: 2 }));
   expect(answers).toMatchObject([{ error: "partial" }, { error: "not-leader" }]);
 });
 
@@ -77,12 +77,12 @@ test("with manual failover only a node that led last or is promoted starts an el
   follower.receive("n1", append());
   expect(sentTo("n1", follower.fireTimer("election", 700))).toEqual([]);
   const restarted = new SingleNode(manual, "n1", createLeader(manual).persisted);
-  expect(sentTo("n2", restarted.fireTimer("election", 700))).toMatchObject([{ is: "vote", pre: true }]);
+  expect(sentTo("n2", restarted.fireTimer("election", 700))).toMatchObject([{ kind: "vote", pre: true }]);
 });
 
 test("with manual failover a node that refuses an outdated candidate starts an election itself", () => {
   const node = new SingleNode(manual, "n2");
   node.receive("n1", append({ index: 1, term: 1, command: { op: "noop" } }));
   expect(sentTo("n3", node.receive("n3", requestVote(2, 0, { force: true })))).toMatchObject([{ granted: false }]);
-  expect(sentTo("n3", node.fireTimer("election", 700))).toMatchObject([{ is: "vote", pre: true }]);
+  expect(sentTo("n3", node.fireTimer("election", 700))).toMatchObject([{ kind: "vote", pre: true }]);
 });

@@ -3,11 +3,11 @@ import type { Json } from "../../../src/replica/protocol/wire.js";
 import { SingleNode, gossipConfig, OK, effectKinds, replies, sentMessages, sentTo } from "./single-node.js";
 
 const versioned = (version: number, value: Json): Json => ({ version, value });
-const update = (key: string, state: Json, op: number | null = null): Json => ({ is: "update", op, key, state });
+const update = (key: string, state: Json, op: number | null = null): Json => ({ kind: "update", op, key, state });
 const opOf = (message: Json | undefined): number => (message as { op: number }).op;
 
 const countTimers = (node: SingleNode, name: string): number =>
-  node.fireTimer(name, 50).filter((effect) => effect.is === "timer" && effect.name === name).length;
+  node.fireTimer(name, 50).filter((effect) => effect.kind === "timer" && effect.name === name).length;
 
 describe("a write", () => {
   test("with eventual propagation is acknowledged when it is stored locally and sent to all", () => {
@@ -20,9 +20,9 @@ describe("a write", () => {
   test("with strong propagation waits for every replica and counts each once", () => {
     const n1 = new SingleNode(gossipConfig({ propagation: "strong" }));
     const op = opOf(sentTo("n2", n1.write("k", 7))[0]);
-    expect(replies(n1.receive("n2", { is: "updated", op }))).toEqual([]);
-    expect(replies(n1.receive("n2", { is: "updated", op }))).toEqual([]);
-    expect(replies(n1.receive("n3", { is: "updated", op }))).toEqual([OK]);
+    expect(replies(n1.receive("n2", { kind: "updated", op }))).toEqual([]);
+    expect(replies(n1.receive("n2", { kind: "updated", op }))).toEqual([]);
+    expect(replies(n1.receive("n3", { kind: "updated", op }))).toEqual([OK]);
   });
 
   test("with strong propagation is partial if not all replicas confirm it, and remains stored", () => {
@@ -85,7 +85,7 @@ describe("anti-entropy", () => {
     n2.write("yours", 2);
     const digests = sentTo("n2", n1.fireTimer("anti-entropy", 50))[0]!;
     const [want, ...shown] = sentTo("n1", n2.receive("n1", digests));
-    expect(want).toEqual({ is: "want", keys: ["mine"] });
+    expect(want).toEqual({ kind: "want", keys: ["mine"] });
     for (const message of shown) n1.receive("n2", message);
     for (const message of sentTo("n2", n1.receive("n2", want!))) n2.receive("n1", message);
     for (const node of [n1, n2]) {
@@ -103,7 +103,7 @@ describe("anti-entropy", () => {
 
   test("repeats periodically, and has no timer if it is disabled", () => {
     expect(countTimers(new SingleNode(config), "anti-entropy")).toBe(1);
-    expect(new SingleNode(gossipConfig()).started.filter(({ is }) => is === "timer")).toEqual([]);
+    expect(new SingleNode(gossipConfig()).started.filter(({ kind }) => kind === "timer")).toEqual([]);
   });
 });
 
@@ -112,9 +112,9 @@ test("an invalid message is ignored", () => {
   const invalidMessages: Json[] = [
     null,
     "x",
-    { is: "update", op: 1, key: "k", state: 7 },
-    { is: "digests" },
-    { is: "want" },
+    { kind: "update", op: 1, key: "k", state: 7 },
+    { kind: "digests" },
+    { kind: "want" },
   ];
   for (const message of invalidMessages) expect(sentMessages(n2.receive("n1", message))).toEqual([]);
 });

@@ -75,13 +75,13 @@ const withSingles =
     const singles = new Map<number, "r" | "w">();
     return {
       step: (input) => {
-        if (input.is === "request" && input.request.op === "txn" && input.request.ops.length === 1) {
+        if (input.kind === "request" && input.request.op === "txn" && input.request.ops.length === 1) {
           const [[f, key, value]] = input.request.ops as readonly [readonly ["r" | "w", string, Json]];
           if (f === "r" || f === "w") {
             singles.set(input.id, f);
             const request = f === "r" ? ({ op: "read", key } as const) : ({ op: "write", key, value } as const);
             return core.step({ ...input, request }).map((effect) => {
-              if (effect.is !== "reply" || effect.id !== input.id || !effect.reply.ok) return effect;
+              if (effect.kind !== "reply" || effect.id !== input.id || !effect.reply.ok) return effect;
               return { ...effect, reply: asTransaction(f, key, value, effect.reply) };
             });
           }
@@ -201,10 +201,10 @@ describe("P7 whole-transactions", () => {
       const core = createCore(delayed, members);
       return {
         step: (input) => {
-          const message = input.is === "message" ? (input.message as { is: string; entries: Json[] }) : null;
-          if (input.is !== "message" || message?.is !== "together") return core.step(input);
+          const message = input.kind === "message" ? (input.message as { kind: string; entries: Json[] }) : null;
+          if (input.kind !== "message" || message?.kind !== "together") return core.step(input);
           return message.entries.flatMap((entry) =>
-            core.step({ ...input, message: { is: "replicate", entries: [entry] } }),
+            core.step({ ...input, message: { kind: "replicate", entries: [entry] } }),
           );
         },
       };
@@ -217,7 +217,7 @@ describe("P7 whole-transactions", () => {
       const core = createCore(delayed, members);
       return {
         step: (input) => {
-          if (input.is !== "message") return core.step(input);
+          if (input.kind !== "message") return core.step(input);
           const text = JSON.stringify(input.message).replaceAll(/,"after":\d+/g, "");
           return core.step({ ...input, message: JSON.parse(text) as Json });
         },

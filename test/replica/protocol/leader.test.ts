@@ -2,9 +2,9 @@ import { describe, expect, test } from "vitest";
 import type { Json } from "../../../src/replica/protocol/wire.js";
 import { SingleNode, leaderConfig, OK, effectKinds, replies, sentMessages, sentTo } from "./single-node.js";
 
-const ack = (key: string, version: number): Json => ({ is: "ack", acks: [[key, version]] });
+const ack = (key: string, version: number): Json => ({ kind: "ack", acks: [[key, version]] });
 const replicate = (key: string, version: number, value: Json): Json => ({
-  is: "replicate",
+  kind: "replicate",
   entries: [{ key, version, value }],
 });
 
@@ -58,12 +58,12 @@ describe("a write at the leader", () => {
 
   test("has its own deadline, although all writes share one timer", () => {
     const leader = new SingleNode(leaderConfig({ writeQuorum: 2, quorumTimeoutMs: 100 }));
-    expect(leader.write("a", 1)).toContainEqual({ is: "timer", name: "write-deadline", afterMs: 100 });
+    expect(leader.write("a", 1)).toContainEqual({ kind: "timer", name: "write-deadline", afterMs: 100 });
     leader.nowMs = 30;
     leader.write("b", 1);
     const first = leader.fireTimer("write-deadline", 100);
     expect(replies(first)).toHaveLength(1);
-    expect(first).toContainEqual({ is: "timer", name: "write-deadline", afterMs: 30 });
+    expect(first).toContainEqual({ kind: "timer", name: "write-deadline", afterMs: 30 });
     expect(replies(leader.fireTimer("write-deadline", 130))).toHaveLength(1);
   });
 });
@@ -156,7 +156,7 @@ describe("catching up", () => {
 
   test("ends when everything is acknowledged, without a remaining timer", () => {
     const leader = new SingleNode(leaderConfig({ writeQuorum: 0 }));
-    expect(leader.write("k", 1).some((effect) => effect.is === "timer")).toBe(true);
+    expect(leader.write("k", 1).some((effect) => effect.kind === "timer")).toBe(true);
     leader.receive("n2", ack("k", 1));
     leader.receive("n3", ack("k", 1));
     expect(leader.fireTimer("resend", 50)).toEqual([]);
@@ -197,12 +197,12 @@ describe("a restart", () => {
     before.write("a", 3);
     const leader = new SingleNode(leaderConfig({ writeQuorum: 0 }), "n1", before.persisted);
     expect(replies(leader.read("a"))).toEqual([{ ok: true, value: 3 }]);
-    expect(sentTo("n3", leader.started)).toEqual([{ is: "get-synced" }]);
+    expect(sentTo("n3", leader.started)).toEqual([{ kind: "get-synced" }]);
     expect(sentTo("n3", leader.fireTimer("resend", 50))).toEqual([]);
     const again = sentTo("n3", leader.fireTimer("resend", 200));
     expect(again).toEqual([
       {
-        is: "replicate",
+        kind: "replicate",
         entries: [
           { key: "a", version: 3, value: 3 },
           { key: "b", version: 2, value: 2 },
@@ -218,17 +218,17 @@ describe("a restart", () => {
     for (let i = 0; i < 10; i++) before.write(`k${i}`, i);
     before.write("k3", "later");
     const leader = new SingleNode(leaderConfig({ writeQuorum: 0 }), "n1", before.persisted);
-    expect(sentTo("n2", leader.connected("n2"))).toEqual([{ is: "get-synced" }]);
-    expect(sentTo("n2", leader.receive("n2", { is: "synced", upTo: 9 }))).toEqual([
+    expect(sentTo("n2", leader.connected("n2"))).toEqual([{ kind: "get-synced" }]);
+    expect(sentTo("n2", leader.receive("n2", { kind: "synced", upTo: 9 }))).toEqual([
       {
-        is: "replicate",
+        kind: "replicate",
         entries: [
           { key: "k3", version: 11, value: "later" },
           { key: "k9", version: 10, value: 9 },
         ],
       },
     ]);
-    expect(sentTo("n2", leader.receive("n2", { is: "synced", upTo: 0 }))).toEqual([]);
+    expect(sentTo("n2", leader.receive("n2", { kind: "synced", upTo: 0 }))).toEqual([]);
   });
 
   test("the leader sends each follower its synced version from time to time, and the follower persists it", () => {
@@ -240,19 +240,19 @@ describe("a restart", () => {
     }
     leader.write("y", 1);
     const effects = leader.fireTimer("resend", 50);
-    expect(sentTo("n2", effects)).toEqual([{ is: "set-synced", upTo: 200 }]);
-    expect(sentTo("n3", effects)).toEqual([{ is: "set-synced", upTo: 199 }]);
+    expect(sentTo("n2", effects)).toEqual([{ kind: "set-synced", upTo: 200 }]);
+    expect(sentTo("n3", effects)).toEqual([{ kind: "set-synced", upTo: 199 }]);
     const n2 = new SingleNode(leaderConfig(), "n2");
-    n2.receive("n1", { is: "set-synced", upTo: 200 });
-    n2.receive("n1", { is: "set-synced", upTo: 100 });
+    n2.receive("n1", { kind: "set-synced", upTo: 200 });
+    n2.receive("n1", { kind: "set-synced", upTo: 100 });
     const again = new SingleNode(leaderConfig(), "n2", n2.persisted);
-    expect(sentTo("n1", again.receive("n1", { is: "get-synced" }))).toEqual([{ is: "synced", upTo: 200 }]);
+    expect(sentTo("n1", again.receive("n1", { kind: "get-synced" }))).toEqual([{ kind: "synced", upTo: 200 }]);
   });
 
   test("a follower does not resend anything", () => {
     const n2 = new SingleNode(leaderConfig(), "n2", [{ key: "a", version: 1, value: 1 }]);
     expect(effectKinds(n2.started)).toEqual(["persist"]);
-    expect(n2.started.some((effect) => effect.is === "timer")).toBe(false);
+    expect(n2.started.some((effect) => effect.kind === "timer")).toBe(false);
   });
 
   test("replies to requests from before a restart are ignored", () => {
@@ -262,8 +262,8 @@ describe("a restart", () => {
     const after = new SingleNode(config, "n2", before.persisted);
     const [newRequest] = sentTo("n3", after.read("k")) as { op: number }[];
     expect(newRequest!.op).not.toBe(oldRequest!.op);
-    expect(replies(after.receive("n3", { is: "answer", op: oldRequest!.op, version: 0, value: null }))).toEqual([]);
-    expect(replies(after.receive("n3", { is: "answer", op: newRequest!.op, version: 5, value: "x" }))).toEqual([
+    expect(replies(after.receive("n3", { kind: "answer", op: oldRequest!.op, version: 0, value: null }))).toEqual([]);
+    expect(replies(after.receive("n3", { kind: "answer", op: newRequest!.op, version: 5, value: "x" }))).toEqual([
       { ok: true, value: "x" },
     ]);
   });
@@ -277,9 +277,9 @@ describe("a quorum read", () => {
     const requests = sentMessages(n2.read("k"));
     expect(requests.map(({ to }) => to)).toEqual(["n1", "n3"]);
     const { op } = requests[0]!.message as { op: number };
-    expect(replies(n2.receive("n3", { is: "answer", op, version: 1, value: "older" }))).toEqual([]);
-    expect(replies(n2.receive("n3", { is: "answer", op, version: 1, value: "older" }))).toEqual([]);
-    expect(replies(n2.receive("n1", { is: "answer", op, version: 3, value: "newest" }))).toEqual([
+    expect(replies(n2.receive("n3", { kind: "answer", op, version: 1, value: "older" }))).toEqual([]);
+    expect(replies(n2.receive("n3", { kind: "answer", op, version: 1, value: "older" }))).toEqual([]);
+    expect(replies(n2.receive("n1", { kind: "answer", op, version: 3, value: "newest" }))).toEqual([
       { ok: true, value: "newest" },
     ]);
   });
@@ -294,7 +294,7 @@ describe("a quorum read", () => {
 
   test("with R = 1 returns the node's own state", () => {
     const n2 = new SingleNode({ ...config, readQuorum: 1 }, "n2", [{ key: "k", version: 2, value: "mine" }]);
-    expect(n2.read("k")).toEqual([{ is: "reply", id: 0, reply: { ok: true, value: "mine" } }]);
+    expect(n2.read("k")).toEqual([{ kind: "reply", id: 0, reply: { ok: true, value: "mine" } }]);
   });
 });
 
@@ -302,7 +302,7 @@ describe("a quorum read", () => {
 const listDelays = (): (number | undefined)[] => {
   const leader = new SingleNode(leaderConfig({ writeQuorum: 0, replicationDelayMs: [10, 20] }));
   return Array.from({ length: 50 }, (_, i) => leader.write("k", i)).flatMap((effects) =>
-    effects.flatMap((effect) => (effect.is === "send" ? [effect.delayMs] : [])),
+    effects.flatMap((effect) => (effect.kind === "send" ? [effect.delayMs] : [])),
   );
 };
 
@@ -321,13 +321,13 @@ test("an invalid message is ignored", () => {
     null,
     7,
     [],
-    { is: "vote" },
-    { is: "replicate", entries: [{ key: 1, version: 2, value: 3 }] },
-    { is: "replicate", entries: [{ key: "k", version: -1, value: 3 }] },
-    { is: "ack", acks: [["k"]] },
-    { is: "ack", acks: "k" },
-    { is: "answer", op: 1.5, version: 1, value: 1 },
-    { is: "read", op: 1 },
+    { kind: "vote" },
+    { kind: "replicate", entries: [{ key: 1, version: 2, value: 3 }] },
+    { kind: "replicate", entries: [{ key: "k", version: -1, value: 3 }] },
+    { kind: "ack", acks: [["k"]] },
+    { kind: "ack", acks: "k" },
+    { kind: "answer", op: 1.5, version: 1, value: 1 },
+    { kind: "read", op: 1 },
   ];
   for (const message of invalidMessages) expect(leader.receive("n2", message)).toEqual([]);
 });

@@ -137,8 +137,8 @@ const view = (number: number, step: string): Json =>
     ? { at: number, step, nodes: remaining, next: null }
     : { at: number, step, nodes: FIVE, next: remaining };
 const sendView = (node: SingleNode, number: number, step: string) =>
-  node.receive("n1", { is: "view", view: view(number, step) });
-const typeOf = (json: Json): string => (json as { is: string }).is;
+  node.receive("n1", { kind: "view", view: view(number, step) });
+const typeOf = (json: Json): string => (json as { kind: string }).kind;
 const dumpOf = (node: SingleNode): Json => {
   const [reply] = replies(node.request({ op: "dump" }));
   return reply?.ok === true ? reply.value : null;
@@ -149,13 +149,13 @@ describe("a node that leaves", () => {
 
   test("reports the transfer of its keys when their new replicas have them, and deletes them when the change is complete", () => {
     const node = createNode(leaver, [{ key, state }]);
-    expect(sentMessages(sendView(node, 1, "spread"))).toEqual([{ to: "n1", message: { is: "viewed", at: 1 } }]);
+    expect(sentMessages(sendView(node, 1, "spread"))).toEqual([{ to: "n1", message: { kind: "viewed", at: 1 } }]);
     sendView(node, 2, "move");
     const sent = sentMessages(node.fireTimer("ring", 40));
-    expect(sent).toMatchObject([{ to: newReplica, message: { is: "handoff", key, state } }]);
+    expect(sent).toMatchObject([{ to: newReplica, message: { kind: "handoff", key, state } }]);
     const { op } = sent[0]!.message as { op: number };
-    expect(sentMessages(node.receive(newReplica, { is: "stored", op }))).toEqual([
-      { to: "n1", message: { is: "viewed", at: 2 } },
+    expect(sentMessages(node.receive(newReplica, { kind: "stored", op }))).toEqual([
+      { to: "n1", message: { kind: "viewed", at: 2 } },
     ]);
     sendView(node, 3, "turn");
     expect(dumpOf(node)).toEqual({ [key]: [7] });
@@ -172,7 +172,7 @@ describe("a node that leaves", () => {
     expect(dumpOf(node)).toEqual({ [key]: [7] });
     const sent = sentMessages(node.fireTimer("ring", 40)).filter(({ message }) => typeOf(message) === "handoff");
     expect(sent).toHaveLength(3);
-    for (const { to, message } of sent) node.receive(to, { is: "stored", op: (message as { op: number }).op });
+    for (const { to, message } of sent) node.receive(to, { kind: "stored", op: (message as { op: number }).op });
     expect(dumpOf(node)).toEqual({});
   });
 
@@ -182,8 +182,8 @@ describe("a node that leaves", () => {
     expect(sentMessages(sendView(node, 1, "spread"))).toEqual([]);
     const { op } = sentMessages(writing)[0]!.message as { op: number };
     const others = sentMessages(writing).map(({ to }) => to);
-    expect(sentMessages(node.receive(others[0]!, { is: "stored", op }))).toEqual([
-      { to: "n1", message: { is: "viewed", at: 1 } },
+    expect(sentMessages(node.receive(others[0]!, { kind: "stored", op }))).toEqual([
+      { to: "n1", message: { kind: "viewed", at: 1 } },
     ]);
     const during = sentMessages(node.write(key, 2)).map(({ to }) => to);
     expect(during.toSorted()).toEqual([...others, newReplica].toSorted());
@@ -196,15 +196,15 @@ describe("a change of the ring", () => {
     const [change] = sentTo("n1", node.request({ op: "voters", change: "remove", node: leaver }));
     const views = sentMessages(coordinator.receive("n4", change!));
     expect(views.map(({ to }) => to)).toEqual(["n2", "n3", "n4", "n5"]);
-    expect(views[0]!.message).toEqual({ is: "view", view: view(1, "spread") });
+    expect(views[0]!.message).toEqual({ kind: "view", view: view(1, "spread") });
     const { op } = change as { op: number };
     const reply: Reply = { ok: true, value: remaining };
-    expect(replies(node.receive("n1", { is: "changed", op, reply }))).toEqual([reply]);
+    expect(replies(node.receive("n1", { kind: "changed", op, reply }))).toEqual([reply]);
   });
 
   test("is executed once if the message is duplicated", () => {
     const coordinator = createNode("n1");
-    const change = { is: "change", op: 7, change: { change: "remove", node: leaver } };
+    const change = { kind: "change", op: 7, change: { change: "remove", node: leaver } };
     expect(sentMessages(coordinator.receive("n4", change))).toHaveLength(4);
     expect(sentMessages(coordinator.receive("n4", change))).toEqual([]);
   });
@@ -214,13 +214,13 @@ describe("a change of the ring", () => {
     coordinator.request({ op: "voters", change: "remove", node: leaver });
     const restarted = createNode("n1", coordinator.persisted);
     expect(sentMessages(restarted.fireTimer("ring", 40)).map(({ message }) => message)).toContainEqual({
-      is: "view",
+      kind: "view",
       view: view(1, "spread"),
     });
     for (const node of ["n2", "n3", "n4"])
-      expect(sentMessages(restarted.receive(node, { is: "viewed", at: 1 }))).toEqual([]);
-    const next = sentMessages(restarted.receive("n5", { is: "viewed", at: 1 }));
-    expect(next[0]!.message).toEqual({ is: "view", view: view(2, "move") });
+      expect(sentMessages(restarted.receive(node, { kind: "viewed", at: 1 }))).toEqual([]);
+    const next = sentMessages(restarted.receive("n5", { kind: "viewed", at: 1 }));
+    expect(next[0]!.message).toEqual({ kind: "view", view: view(2, "move") });
   });
 
   test("is sent to a node that lost its disk, including the ring coordinator", () => {
@@ -231,7 +231,7 @@ describe("a change of the ring", () => {
     expect(replies(coordinator.request({ op: "health" }))).toMatchObject([{ value: { ring: remaining } }]);
     const empty = createNode("n2");
     expect(empty.connected("n1")).toEqual([]);
-    expect(sentTo("n2", old.receive("n2", { is: "view", view: view(1, "spread") }))).toContainEqual(message);
+    expect(sentTo("n2", old.receive("n2", { kind: "view", view: view(1, "spread") }))).toContainEqual(message);
   });
 
   test("is rejected if it is impossible or another one is in progress", () => {
@@ -246,7 +246,7 @@ describe("a change of the ring", () => {
     expect(requestChange("remove", leaver)).toBeUndefined();
     expect(requestChange("remove", "n4")).toMatchObject({ error: "conflict" });
     const narrow = new SingleNode(ring({ replicas: 4 }), "n1", [{ view: view(4, "stable") }], FIVE);
-    for (const node of FIVE.slice(1)) narrow.receive(node, { is: "viewed", at: 4 });
+    for (const node of FIVE.slice(1)) narrow.receive(node, { kind: "viewed", at: 4 });
     const refused = replies(narrow.request({ op: "voters", change: "remove", node: "n4" }))[0];
     expect(refused).toMatchObject({ error: "bad-request" });
     const full = new SingleNode(quorumConfig(), "n1");

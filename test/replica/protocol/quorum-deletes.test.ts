@@ -20,7 +20,7 @@ const stateOf = (node: SingleNode): Json => (node.persisted.at(-1) as { state: J
 const createNode = (settings: Partial<QuorumConfig>, log: readonly Json[] = [], self = "n1"): SingleNode =>
   new SingleNode(quorumConfig({ readQuorum: 1, writeQuorum: 1, readRepair: false, ...settings }), self, log);
 const replicate = (from: SingleNode, to: SingleNode): void =>
-  void to.receive("n1", { is: "store", op: null, key: "k", state: stateOf(from) });
+  void to.receive("n1", { kind: "store", op: null, key: "k", state: stateOf(from) });
 
 describe("a delete", () => {
   for (const versioning of ["lww", "vector-clock"] as const) {
@@ -46,7 +46,7 @@ describe("a delete", () => {
     ];
     n2.write("k", "unseen");
     const op = opOf(n1.request(remove));
-    n1.receive("n2", { is: "fetched", op, state: stateOf(n2) });
+    n1.receive("n2", { kind: "fetched", op, state: stateOf(n2) });
     replicate(n1, n2);
     expect(replies(n2.request({ op: "dump" }))).toEqual([{ ok: true, value: {} }]);
   });
@@ -90,17 +90,17 @@ describe("tombstones", () => {
     node.clockMs += 1;
     const effects = node.fireTimer("tombstones", 130);
     const op = opOf(effects);
-    expect(sentTo("n3", effects)).toEqual([{ is: "tombstones", op, keys: ["k"] }]);
-    node.receive("n2", { is: "alive", op, keys: [] });
+    expect(sentTo("n3", effects)).toEqual([{ kind: "tombstones", op, keys: ["k"] }]);
+    node.receive("n2", { kind: "alive", op, keys: [] });
     expect(replies(node.request({ op: "health" }))).toMatchObject([{ value: { tombstones: 1 } }]);
-    node.receive("n3", { is: "alive", op, keys: [] });
+    node.receive("n3", { kind: "alive", op, keys: [] });
     expect(replies(node.request({ op: "health" }))[0]).not.toHaveProperty("value.tombstones");
   });
 
   test("a tombstone is kept while another node has a value of the key", () => {
     const holder = createNode({}, [{ key: "k", state: { clockMs: 5, node: "n2", sequence: 1, value: 1 } }], "n2");
-    expect(sentMessages(holder.receive("n1", { is: "tombstones", op: 9, keys: ["k", "x"] }))).toEqual([
-      { to: "n1", message: { is: "alive", op: 9, keys: ["k"] } },
+    expect(sentMessages(holder.receive("n1", { kind: "tombstones", op: 9, keys: ["k", "x"] }))).toEqual([
+      { to: "n1", message: { kind: "alive", op: 9, keys: ["k"] } },
     ]);
     const node = createNode({ tombstoneGcMs: 100 });
     node.write("k", 1);
@@ -108,8 +108,8 @@ describe("tombstones", () => {
     node.fireTimer("tombstones", 10);
     node.clockMs += 200;
     const op = opOf(node.fireTimer("tombstones", 110));
-    node.receive("n2", { is: "alive", op, keys: ["k"] });
-    node.receive("n3", { is: "alive", op, keys: [] });
+    node.receive("n2", { kind: "alive", op, keys: ["k"] });
+    node.receive("n3", { kind: "alive", op, keys: [] });
     expect(replies(node.request({ op: "health" }))).toMatchObject([{ value: { tombstones: 1 } }]);
   });
 
@@ -118,7 +118,7 @@ describe("tombstones", () => {
       { key: "k", state: { clockMs: 5, node: "n2", sequence: 1, value: 1 } },
     ]);
     const state = { clockMs: 10, node: "n3", sequence: 1, value: null, deleted: true };
-    node.receive("n3", { is: "store", op: null, key: "k", state });
+    node.receive("n3", { kind: "store", op: null, key: "k", state });
     expect(sentMessages(node.fireTimer("tombstones", 10))).toEqual([]);
     expect(sentMessages(node.fireTimer("tombstones", 100))).toEqual([]);
     expect(sentMessages(node.fireTimer("tombstones", 110))).toHaveLength(2);
@@ -131,11 +131,11 @@ describe("tombstones", () => {
     const aliveAt = (ms: number): Json => {
       holder.nowMs = ms;
       return (
-        sentMessages(holder.receive("n3", { is: "tombstones", op: 9, keys: ["k"] }))[0]!.message as { keys: Json }
+        sentMessages(holder.receive("n3", { kind: "tombstones", op: 9, keys: ["k"] }))[0]!.message as { keys: Json }
       ).keys;
     };
     const op = opOf(holder.fireTimer("handoff", 1000));
-    holder.receive("n2", { is: "stored", op });
+    holder.receive("n2", { kind: "stored", op });
     expect(aliveAt(1100)).toEqual(["k"]);
     holder.fireTimer("tombstones", 1110);
     expect(aliveAt(1300)).toEqual(["k"]);
@@ -173,12 +173,12 @@ describe("a node that has delivered its hints", () => {
   const hint = [{ node: first, counter: 1, seen: {}, value: 7 }];
   const deliverHint = (from: SingleNode): void => {
     const [offer] = sentTo(away, from.fireTimer("handoff", from.nowMs + 50));
-    from.receive(away, { is: "stored", op: (offer as { op: number }).op });
+    from.receive(away, { kind: "stored", op: (offer as { op: number }).op });
   };
 
   test("keeps its writer name if it has not coordinated a write of the key", () => {
     const before = createStandIn();
-    before.receive(first, { is: "store", op: 1, key: "k", state: hint, for: away });
+    before.receive(first, { kind: "store", op: 1, key: "k", state: hint, for: away });
     deliverHint(before);
     for (const each of [before, createStandIn(before.persisted)]) {
       each.write(ownKey, 1);
@@ -189,7 +189,7 @@ describe("a node that has delivered its hints", () => {
   test("changes its writer name if it has coordinated a write of the key", () => {
     const before = createStandIn();
     const coordinated = [...hint, { node: standIn, counter: 1, seen: {}, value: 8 }];
-    before.receive(first, { is: "store", op: 1, key: "k", state: coordinated, for: away });
+    before.receive(first, { kind: "store", op: 1, key: "k", state: coordinated, for: away });
     deliverHint(before);
     for (const each of [createStandIn(before.persisted), before]) {
       each.write(ownKey, 1);
@@ -272,7 +272,7 @@ describe("pruned version vectors", () => {
     const node = createNode(settings);
     const receiveWrite = (counter: number, seen: { readonly [node: string]: number }): void =>
       void node.receive("n2", {
-        is: "store",
+        kind: "store",
         op: null,
         key: "k",
         state: [{ node: "n2", counter, seen, value: counter }],

@@ -17,7 +17,7 @@ const lww = quorumConfig({ quorumTimeoutMs: 120, replicas: 3 });
 const clocks = { ...lww, versioning: "vector-clock" } as const;
 const hasConverged = converges(3);
 const opOf = (effects: readonly Effect[]): number => (sentMessages(effects)[0]!.message as { op: number }).op;
-const typeOf = (message: Json): string => (message as { is: string }).is;
+const typeOf = (message: Json): string => (message as { kind: string }).kind;
 /** The three replicas of "k", and then the nodes that stand in for them, in order of preference. */
 const [first, second, third, fourth, fifth] = new Ring(FIVE).walk("k") as [string, string, string, string, string];
 const createNode = (self: string, settings: Partial<QuorumConfig>, log: readonly Json[] = []): SingleNode =>
@@ -32,10 +32,10 @@ describe("sloppy quorum", () => {
     const op = opOf(node.write("k", 1));
     const later = node.fireTimer("stand-in", 30);
     expect(sentMessages(later)).toMatchObject([
-      { to: fourth, message: { is: "store", for: second } },
-      { to: fifth, message: { is: "store", for: third } },
+      { to: fourth, message: { kind: "store", for: second } },
+      { to: fifth, message: { kind: "store", for: third } },
     ]);
-    expect(replies(node.receive(fourth, { is: "stored", op }))).toEqual([OK]);
+    expect(replies(node.receive(fourth, { kind: "stored", op }))).toEqual([OK]);
   });
 
   test("a suspected replica is replaced immediately, until it replies again", () => {
@@ -43,16 +43,16 @@ describe("sloppy quorum", () => {
     node.write("k", 1);
     node.fireTimer("stand-in", 30);
     expect(sentMessages(node.write("k", 2)).map(({ to }) => to)).toEqual([second, third, fourth, fifth]);
-    node.receive(second, { is: "stored", op: 0 });
+    node.receive(second, { kind: "stored", op: 0 });
     expect(sentMessages(node.write("k", 3)).map(({ to }) => to)).toEqual([second, third, fourth]);
   });
 
   test("a stand-in replies to reads with its hints, and does not count them as its own keys", () => {
     const node = createNode(fourth, { sloppyQuorum: true });
     const state = { clockMs: 5, node: first, sequence: 1, value: 7 };
-    node.receive(first, { is: "store", op: 1, key: "k", state, for: second });
-    expect(sentTo(third, node.receive(third, { is: "fetch", op: 2, key: "k" }))).toEqual([
-      { is: "fetched", op: 2, state },
+    node.receive(first, { kind: "store", op: 1, key: "k", state, for: second });
+    expect(sentTo(third, node.receive(third, { kind: "fetch", op: 2, key: "k" }))).toEqual([
+      { kind: "fetched", op: 2, state },
     ]);
     expect(replies(node.request({ op: "dump" }))).toEqual([{ ok: true, value: {} }]);
     expect(replies(node.request({ op: "health" }))).toMatchObject([{ value: { hints: { [second]: 1 } } }]);
@@ -101,12 +101,12 @@ describe("hinted handoff", () => {
     const settings = { sloppyQuorum: true, hintedHandoffMs: 50 } as const;
     const state = { clockMs: 5, node: first, sequence: 1, value: 7 };
     const before = createNode(fourth, settings);
-    before.receive(first, { is: "store", op: 1, key: "k", state, for: second });
+    before.receive(first, { kind: "store", op: 1, key: "k", state, for: second });
     const after = createNode(fourth, settings, before.persisted);
     const [offer] = sentTo(second, after.fireTimer("handoff", 50));
-    expect(offer).toMatchObject({ is: "handoff", key: "k", state });
+    expect(offer).toMatchObject({ kind: "handoff", key: "k", state });
     const [again] = sentTo(second, after.fireTimer("handoff", 100));
-    after.receive(second, { is: "stored", op: (again as { op: number }).op });
+    after.receive(second, { kind: "stored", op: (again as { op: number }).op });
     expect(sentTo(second, after.fireTimer("handoff", 150))).toEqual([]);
     expect(sentTo(second, createNode(fourth, settings, after.persisted).fireTimer("handoff", 50))).toEqual([]);
   });
@@ -197,12 +197,12 @@ describe("gossip", () => {
   test("heartbeats of an earlier incarnation are ignored", () => {
     const config = { ...lww, membershipMs: 10 };
     const n1 = new SingleNode(config, "n1", [], FIVE);
-    n1.receive("n2", { is: "gossip", beats: { n3: [2, 1] } });
+    n1.receive("n2", { kind: "gossip", beats: { n3: [2, 1] } });
     n1.nowMs = 115;
-    n1.receive("n2", { is: "gossip", beats: { n3: [1, 99] } });
+    n1.receive("n2", { kind: "gossip", beats: { n3: [1, 99] } });
     n1.fireTimer("gossip", 125);
     expect(replies(n1.request({ op: "health" }))).toMatchObject([{ value: { away: ["n2", "n3", "n4", "n5"] } }]);
-    n1.receive("n2", { is: "gossip", beats: { n3: [2, 2] } });
+    n1.receive("n2", { kind: "gossip", beats: { n3: [2, 2] } });
     n1.fireTimer("gossip", 126);
     expect(replies(n1.request({ op: "health" }))).toMatchObject([{ value: { away: ["n2", "n4", "n5"] } }]);
   });

@@ -61,8 +61,8 @@ describe("requests to any node", () => {
     const effects = node.read("k");
     expect(targets(effects)).toEqual([...replicas].sort());
     const op = opOf(effects);
-    expect(replies(node.receive(replicas[0]!, { is: "fetched", op, state: null }))).toEqual([]);
-    expect(replies(node.receive(replicas[1]!, { is: "fetched", op, state: null }))).toEqual([
+    expect(replies(node.receive(replicas[0]!, { kind: "fetched", op, state: null }))).toEqual([]);
+    expect(replies(node.receive(replicas[1]!, { kind: "fetched", op, state: null }))).toEqual([
       { ok: true, value: null },
     ]);
     expect(node.persisted.filter((entry) => JSON.stringify(entry).includes('"k"'))).toEqual([]);
@@ -73,7 +73,7 @@ describe("requests to any node", () => {
     const [forward] = sentTo(replicas[0]!, forwarder.write("k", 1));
     const done = coordinator.receive(others[0]!, forward!);
     expect(targets(done)).toEqual(replicas.slice(1).sort());
-    const [answer] = sentTo(others[0]!, coordinator.receive(replicas[1]!, { is: "stored", op: opOf(done) }));
+    const [answer] = sentTo(others[0]!, coordinator.receive(replicas[1]!, { kind: "stored", op: opOf(done) }));
     expect(replies(forwarder.receive(replicas[0]!, answer!))).toEqual([OK]);
   });
 
@@ -102,8 +102,8 @@ describe("N, R and W of one request", () => {
     expect(replies(createReplica().request({ op: "write", key: "k", value: 1, w: 1 }))).toEqual([OK]);
     const all = createReplica();
     const op = opOf(all.request({ op: "write", key: "k", value: 1, w: 3 }));
-    expect(replies(all.receive(replicas[1]!, { is: "stored", op }))).toEqual([]);
-    expect(replies(all.receive(replicas[2]!, { is: "stored", op }))).toEqual([OK]);
+    expect(replies(all.receive(replicas[1]!, { kind: "stored", op }))).toEqual([]);
+    expect(replies(all.receive(replicas[2]!, { kind: "stored", op }))).toEqual([OK]);
   });
 
   test("r: 1 replies immediately, although other replicas are contacted for read repair", () => {
@@ -124,7 +124,7 @@ describe("N, R and W of one request", () => {
     ];
     for (const [request, message] of cases) {
       expect(createReplica().request(request)).toMatchObject([
-        { is: "reply", reply: { ok: false, error: "bad-request", message } },
+        { kind: "reply", reply: { ok: false, error: "bad-request", message } },
       ]);
     }
   });

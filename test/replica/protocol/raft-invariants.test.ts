@@ -38,7 +38,7 @@ class Cluster {
 
   restart(name: string): void {
     this.cores.set(name, this.#create(name));
-    this.step(name, { is: "start", entries: this.#disks.get(name) ?? [] });
+    this.step(name, { kind: "start", entries: this.#disks.get(name) ?? [] });
   }
 
   /** Every write has a key of its own. A read asks for the one that was acknowledged last. */
@@ -47,17 +47,17 @@ class Cluster {
     const value = isRead ? this.#acknowledged : id + 1;
     this.#requests.push({ isRead, value });
     const key = `k${value}`;
-    this.step(name, { is: "request", id, request: isRead ? { op: "read", key } : { op: "write", key, value } });
+    this.step(name, { kind: "request", id, request: isRead ? { op: "read", key } : { op: "write", key, value } });
   }
 
   step(name: string, input: Untimed<Input>): void {
     const core = this.cores.get(name)!;
     const { commit } = core.state;
     for (const effect of core.step({ ...input, nowMs: this.nowMs, clockMs: this.nowMs })) {
-      if (effect.is === "persist") this.#disks.set(name, [...(this.#disks.get(name) ?? []), effect.entry]);
-      else if (effect.is === "compact") this.#disks.set(name, effect.entries);
-      else if (effect.is === "send") this.messages.push({ from: name, to: effect.to, message: effect.message });
-      else if (effect.is === "reply" && effect.reply.ok) {
+      if (effect.kind === "persist") this.#disks.set(name, [...(this.#disks.get(name) ?? []), effect.entry]);
+      else if (effect.kind === "compact") this.#disks.set(name, effect.entries);
+      else if (effect.kind === "send") this.messages.push({ from: name, to: effect.to, message: effect.message });
+      else if (effect.kind === "reply" && effect.reply.ok) {
         const { isRead, value } = this.#requests[effect.id]!;
         if (!isRead) this.#acknowledged = value;
         else if (value > 0 && effect.reply.value !== value) throw new Error("a read missed an acknowledged write");
@@ -103,8 +103,8 @@ function explore(seed: number, nodes: number, bug?: BugName): Cluster {
     else if (action < 4) cluster.restart(name);
     else if (action < 8 || (action < 40 && messages.length === 0)) {
       cluster.nowMs += config.electionTimeoutMs[1];
-      cluster.step(name, { is: "timer", name: "election" });
-    } else if (action < 12) cluster.step(name, { is: "timer", name: "heartbeat" });
+      cluster.step(name, { kind: "timer", name: "election" });
+    } else if (action < 12) cluster.step(name, { kind: "timer", name: "heartbeat" });
     else if (action < 20) {
       const leaders = names.filter((one) => cores.get(one)!.leadership !== null);
       cluster.request(leaders[draws.below(leaders.length)] ?? name, draws.chance(0.5));
@@ -114,7 +114,7 @@ function explore(seed: number, nodes: number, bug?: BugName): Cluster {
       const chosen = open.at(-1 - draws.below(draws.chance(0.85) ? Math.min(open.length, nodes) : open.length));
       if (chosen === undefined) continue;
       if (draws.chance(0.95)) messages.splice(messages.indexOf(chosen), 1);
-      cluster.step(chosen.to, { is: "message", from: chosen.from, message: chosen.message });
+      cluster.step(chosen.to, { kind: "message", from: chosen.from, message: chosen.message });
     }
   }
   return cluster;

@@ -15,15 +15,15 @@ function createNode(
 function createLeader(settings: Parameters<typeof raftConfig>[0] = {}): SingleNode {
   const node = new SingleNode(raftConfig(settings));
   node.fireTimer("election", 250);
-  node.receive("n2", { is: "voted", term: 0, requestTerm: 1, pre: true, granted: true });
-  node.receive("n2", { is: "voted", term: 1, requestTerm: 1, pre: false, granted: true });
+  node.receive("n2", { kind: "voted", term: 0, requestTerm: 1, pre: true, granted: true });
+  node.receive("n2", { kind: "voted", term: 1, requestTerm: 1, pre: false, granted: true });
   return node;
 }
 
 test("a follower rejects requests, and names the leader if it is known", () => {
   const node = new SingleNode(raftConfig());
   expect(replies(node.read("x"))).toMatchObject([{ error: "not-leader" }]);
-  node.receive("n2", { is: "append", term: 1, prevIndex: 0, prevTerm: 0, entries: [], commit: 0, round: 1 });
+  node.receive("n2", { kind: "append", term: 1, prevIndex: 0, prevTerm: 0, entries: [], commit: 0, round: 1 });
   expect(replies(node.write("x", 1))).toMatchObject([{ error: "not-leader", leader: "n2" }]);
 });
 
@@ -31,19 +31,19 @@ test("a write is persisted before it is sent, and acknowledged when a majority h
   const node = createLeader();
   const effects = node.write("x", 7);
   expect(replies(effects)).toEqual([]);
-  expect(effects.filter(({ is }) => is !== "timer").map(({ is }) => is)).toEqual(["persist", "send", "send"]);
-  expect(sentTo("n2", effects)).toMatchObject([{ is: "append", prevIndex: 1, entries: [{ index: 2, term: 1 }] }]);
-  expect(replies(node.receive("n2", { is: "appended", term: 1, ok: true, index: 2, round: 1 }))).toEqual([
+  expect(effects.filter(({ kind }) => kind !== "timer").map(({ kind }) => kind)).toEqual(["persist", "send", "send"]);
+  expect(sentTo("n2", effects)).toMatchObject([{ kind: "append", prevIndex: 1, entries: [{ index: 2, term: 1 }] }]);
+  expect(replies(node.receive("n2", { kind: "appended", term: 1, ok: true, index: 2, round: 1 }))).toEqual([
     { ok: true, value: null },
   ]);
 });
 
 test("a read waits until a majority has replied to a heartbeat that was sent after it", () => {
   const node = createLeader();
-  node.receive("n2", { is: "appended", term: 1, ok: true, index: 1, round: 1 });
+  node.receive("n2", { kind: "appended", term: 1, ok: true, index: 1, round: 1 });
   expect(replies(node.read("x"))).toEqual([]);
-  expect(replies(node.receive("n3", { is: "appended", term: 1, ok: true, index: 1, round: 1 }))).toEqual([]);
-  expect(replies(node.receive("n3", { is: "appended", term: 1, ok: true, index: 1, round: 2 }))).toEqual([
+  expect(replies(node.receive("n3", { kind: "appended", term: 1, ok: true, index: 1, round: 1 }))).toEqual([]);
+  expect(replies(node.receive("n3", { kind: "appended", term: 1, ok: true, index: 1, round: 2 }))).toEqual([
     { ok: true, value: null },
   ]);
 });
@@ -54,7 +54,7 @@ const entriesOf = (effects: readonly Effect[]): readonly Json[] =>
 
 test("entries held back by the injected delay are not sent again for every heartbeat", () => {
   const node = createLeader({ replicationDelayMs: [1000, 1000] });
-  const rejection = { is: "appended", term: 1, ok: false, index: 1, round: 1 } as const;
+  const rejection = { kind: "appended", term: 1, ok: false, index: 1, round: 1 } as const;
   node.receive("n2", rejection);
   node.write("x", 7);
   node.nowMs += 999;
@@ -65,7 +65,7 @@ test("entries held back by the injected delay are not sent again for every heart
 
 test("missing entries are sent once per heartbeat, however many messages the follower rejects", () => {
   const node = createLeader();
-  const rejection = { is: "appended", term: 1, ok: false, index: 1 } as const;
+  const rejection = { kind: "appended", term: 1, ok: false, index: 1 } as const;
   expect(entriesOf(node.receive("n2", { ...rejection, round: 1 }))).toMatchObject([{ entries: [{ index: 1 }] }]);
   expect(entriesOf(node.receive("n2", { ...rejection, round: 1 }))).toEqual([]);
   node.fireTimer("heartbeat", 300);
@@ -74,16 +74,16 @@ test("missing entries are sent once per heartbeat, however many messages the fol
 
 test("a reply to a heartbeat of an earlier term confirms no read", () => {
   const follower = new SingleNode(raftConfig(), "n2");
-  const append = { is: "append", term: 2, prevIndex: 0, prevTerm: 0, entries: [], commit: 0, round: 1 } as const;
+  const append = { kind: "append", term: 2, prevIndex: 0, prevTerm: 0, entries: [], commit: 0, round: 1 } as const;
   follower.receive("n1", append);
   const [late] = sentTo("n1", follower.receive("n1", { ...append, term: 1, round: 300 }));
   const node = createNode(raftConfig({ preVote: false }), { persisted: [{ term: 1, vote: "n1" }] });
   node.fireTimer("election", 250);
-  node.receive("n2", { is: "voted", term: 2, requestTerm: 2, pre: false, granted: true });
-  node.receive("n2", { is: "appended", term: 2, ok: true, index: 1, round: 1 });
+  node.receive("n2", { kind: "voted", term: 2, requestTerm: 2, pre: false, granted: true });
+  node.receive("n2", { kind: "appended", term: 2, ok: true, index: 1, round: 1 });
   node.read("x");
   expect(replies(node.receive("n2", late!))).toEqual([]);
-  expect(replies(node.receive("n3", { is: "appended", term: 2, ok: true, index: 1, round: 2 }))).toHaveLength(1);
+  expect(replies(node.receive("n3", { kind: "appended", term: 2, ok: true, index: 1, round: 2 }))).toHaveLength(1);
 });
 
 test("a repeated request is applied once and gets the same reply", () => {
@@ -92,7 +92,7 @@ test("a repeated request is applied once and gets the same reply", () => {
   const cas = { op: "cas", key: "x", from: null, to: 1, session } as const;
   node.request(cas);
   node.request(cas);
-  const answers = replies(node.receive("n2", { is: "appended", term: 1, ok: true, index: 3, round: 1 }));
+  const answers = replies(node.receive("n2", { kind: "appended", term: 1, ok: true, index: 3, round: 1 }));
   expect(answers).toEqual([
     { ok: true, value: null },
     { ok: true, value: null },
@@ -102,19 +102,19 @@ test("a repeated request is applied once and gets the same reply", () => {
 
 test("a vote is persisted before it is sent, and survives a restart", () => {
   const node = new SingleNode(raftConfig({ preVote: false }));
-  const request = { is: "vote", term: 3, lastIndex: 0, lastTerm: 0, pre: false };
+  const request = { kind: "vote", term: 3, lastIndex: 0, lastTerm: 0, pre: false };
   node.nowMs = 500;
-  expect(sentTo("n2", node.receive("n2", request))).toMatchObject([{ is: "voted", granted: true }]);
+  expect(sentTo("n2", node.receive("n2", request))).toMatchObject([{ kind: "voted", granted: true }]);
   const restarted = createNode(raftConfig({ preVote: false }), { persisted: node.persisted });
   restarted.nowMs = 500;
-  expect(sentTo("n3", restarted.receive("n3", request))).toMatchObject([{ is: "voted", granted: false }]);
-  expect(sentTo("n2", restarted.receive("n2", request))).toMatchObject([{ is: "voted", granted: true }]);
+  expect(sentTo("n3", restarted.receive("n3", request))).toMatchObject([{ kind: "voted", granted: false }]);
+  expect(sentTo("n2", restarted.receive("n2", request))).toMatchObject([{ kind: "voted", granted: true }]);
 });
 
 /** Whether a node that voted in term 3 votes for another candidate after a restart. */
 function votesAgain(term: number, bug?: BugName): boolean {
   const config = raftConfig({ preVote: false });
-  const request = { is: "vote", lastIndex: 0, lastTerm: 0, pre: false };
+  const request = { kind: "vote", lastIndex: 0, lastTerm: 0, pre: false };
   const node = createNode(config, { bug });
   node.nowMs = 500;
   expect(sentTo("n2", node.receive("n2", { ...request, term: 3 }))).toMatchObject([{ granted: true }]);
@@ -136,14 +136,14 @@ const OLD_ENTRY = { index: 1, term: 1, command: { op: "write", key: "x", value: 
 function createSuccessor(bug?: BugName): SingleNode {
   const node = createNode(raftConfig({ preVote: false }), { bug, persisted: [{ term: 1, vote: null }, OLD_ENTRY] });
   node.fireTimer("election", 250);
-  node.receive("n2", { is: "voted", term: 2, requestTerm: 2, pre: false, granted: true });
+  node.receive("n2", { kind: "voted", term: 2, requestTerm: 2, pre: false, granted: true });
   return node;
 }
 
 /** The data of the leader when a majority has the old entry, but no entry of the current term. */
 function dumpAfterOldEntry(bug?: BugName): unknown {
   const node = createSuccessor(bug);
-  node.receive("n2", { is: "appended", term: 2, ok: true, index: 1, round: 1 });
+  node.receive("n2", { kind: "appended", term: 2, ok: true, index: 1, round: 1 });
   return (replies(node.request({ op: "dump" }))[0] as { value: unknown }).value;
 }
 
@@ -161,7 +161,7 @@ test("the voters do not change before an entry of the current term is committed"
   expect(countChangeMessages(createSuccessor())).toBe(0);
   expect(countChangeMessages(createSuccessor("raft-config-before-own-term"))).toBe(1);
   const committed = createSuccessor();
-  committed.receive("n2", { is: "appended", term: 2, ok: true, index: 2, round: 1 });
+  committed.receive("n2", { kind: "appended", term: 2, ok: true, index: 2, round: 1 });
   expect(countChangeMessages(committed)).toBe(1);
 });
 
@@ -172,15 +172,15 @@ function votersAt(index: number, ...voters: string[]): Json {
 test("a removed node can start an election while its removal is not known to be committed", () => {
   const persisted = [{ term: 1, vote: null }, votersAt(1, "n1", "n2", "n3"), votersAt(2, "n2", "n3")];
   const node = createNode(raftConfig({ voters: ["n2", "n3"] }), { persisted });
-  expect(sentTo("n2", node.fireTimer("election", 250))).toMatchObject([{ is: "vote", pre: true, lastIndex: 2 }]);
+  expect(sentTo("n2", node.fireTimer("election", 250))).toMatchObject([{ kind: "vote", pre: true, lastIndex: 2 }]);
 });
 
 const FOUR = ["n1", "n2", "n3", "n4"];
-const VOTED = { is: "voted", term: 1, requestTerm: 1, pre: false, granted: true } as const;
+const VOTED = { kind: "voted", term: 1, requestTerm: 1, pre: false, granted: true } as const;
 const healthOf = (node: SingleNode): Json => (replies(node.request({ op: "health" }))[0] as { value: Json }).value;
 const entry = (index: number, term: number) => ({ index, term, command: { op: "write", key: "x", value: index } });
 const append = (fields: object) => ({
-  is: "append",
+  kind: "append",
   term: 1,
   prevIndex: 0,
   prevTerm: 0,
@@ -208,7 +208,7 @@ test("two of four nodes neither elect a leader, nor commit a write, nor confirm 
     [2, () => node.read("x")],
   ] as const) {
     request();
-    const stored = { is: "appended", term: 1, ok: true, index: 2, round };
+    const stored = { kind: "appended", term: 1, ok: true, index: 2, round };
     expect(replies(node.receive("n2", stored))).toEqual([]);
     expect(replies(node.receive("n3", stored))).toMatchObject([{ ok: true }]);
   }
@@ -226,8 +226,8 @@ test("refused votes, pre-votes and votes of an earlier term elect nobody", () =>
 test("an acknowledgement of an earlier term commits nothing, and one of a later term ends the leadership", () => {
   const node = createLeader();
   node.write("x", 7);
-  expect(replies(node.receive("n2", { is: "appended", term: 0, ok: true, index: 2, round: 1 }))).toEqual([]);
-  expect(replies(node.receive("n2", { is: "appended", term: 2, ok: true, index: 2, round: 1 }))).toMatchObject([
+  expect(replies(node.receive("n2", { kind: "appended", term: 0, ok: true, index: 2, round: 1 }))).toEqual([]);
+  expect(replies(node.receive("n2", { kind: "appended", term: 2, ok: true, index: 2, round: 1 }))).toMatchObject([
     { error: "partial" },
   ]);
   expect(healthOf(node)).toMatchObject({ role: "follower", term: 2, commit: 0 });
@@ -240,7 +240,7 @@ test("a follower commits only entries that the message has shown to match, and i
   node.receive("n3", append({ term: 2, prevIndex: 1, prevTerm: 1, commit: 2 }));
   expect(healthOf(node)).toMatchObject({ commit: 1, last: 2 });
   const late = node.receive("n2", append({ prevIndex: 2, prevTerm: 1, entries: [entry(3, 1)], commit: 3 }));
-  expect(sentTo("n2", late)).toEqual([{ is: "late", term: 2 }]);
+  expect(sentTo("n2", late)).toEqual([{ kind: "late", term: 2 }]);
   expect(healthOf(node)).toMatchObject({ commit: 1, last: 2, leader: "n3" });
 });
 
@@ -253,7 +253,7 @@ test.each([
   "a node with two entries of term 2 grants a candidate with %i entries up to term %i its vote: %s",
   (lastIndex, lastTerm, granted) => {
     const node = createNode(raftConfig({ preVote: false }), { persisted: [entry(1, 2), entry(2, 2)] });
-    expect(sentTo("n2", node.receive("n2", { is: "vote", term: 4, lastIndex, lastTerm, pre: false }))).toMatchObject([
+    expect(sentTo("n2", node.receive("n2", { kind: "vote", term: 4, lastIndex, lastTerm, pre: false }))).toMatchObject([
       { granted },
     ]);
   },
@@ -267,7 +267,7 @@ test.each([
   const node = new SingleNode(raftConfig(settings));
   const ask = (atMs: number): boolean => {
     node.nowMs = atMs;
-    return sentTo("n3", node.receive("n3", { is: "vote", term: 2, lastIndex: 0, lastTerm: 0, pre: true })).length > 0;
+    return sentTo("n3", node.receive("n3", { kind: "vote", term: 2, lastIndex: 0, lastTerm: 0, pre: true })).length > 0;
   };
   node.nowMs = 1000;
   node.receive("n2", append({}));
@@ -278,7 +278,9 @@ test.each([
 test("a leader ignores candidates, however long ago it last heard another leader", () => {
   const node = createLeader();
   node.nowMs = 10_000;
-  expect(sentTo("n3", node.receive("n3", { is: "vote", term: 2, lastIndex: 9, lastTerm: 1, pre: false }))).toEqual([]);
+  expect(sentTo("n3", node.receive("n3", { kind: "vote", term: 2, lastIndex: 9, lastTerm: 1, pre: false }))).toEqual(
+    [],
+  );
 });
 
 test.each([

@@ -4,7 +4,7 @@ import { SingleNode, OK, effectKinds, replies, sentMessages, sentTo, sequencerCo
 
 const change = (key: string, value: Json): Json => ({ f: "write", key, value });
 const ordered = (from: number, ...values: readonly Json[]): Json => ({
-  is: "ordered",
+  kind: "ordered",
   from,
   entries: values.map((value, i) => ({ origin: "n3", op: from + i, change: change("k", value) })),
 });
@@ -23,11 +23,11 @@ describe("the sequencer", () => {
     const effects = n1.write("k", 7);
     expect(replies(effects)).toEqual([]);
     const { entries } = sentTo("n2", effects)[0] as unknown as { entries: { op: number }[] };
-    expect(replies(n1.receive("n2", { is: "stored", op: entries[0]!.op }))).toEqual([OK]);
+    expect(replies(n1.receive("n2", { kind: "stored", op: entries[0]!.op }))).toEqual([OK]);
   });
 
   test("assigns a duplicate write one position, also after a restart", () => {
-    const order: Json = { is: "order", op: 5, change: change("k", 1) };
+    const order: Json = { kind: "order", op: 5, change: change("k", 1) };
     const n1 = new SingleNode(sequencerConfig());
     expect(effectKinds(n1.receive("n2", order))).toEqual(["persist", "send", "send", "send"]);
     expect(n1.receive("n2", order)).toEqual([]);
@@ -46,10 +46,10 @@ describe("the sequencer", () => {
     const n1 = new SingleNode(sequencerConfig());
     n1.write("k", 1);
     n1.write("k", 2);
-    const sent = sentTo("n2", n1.receive("n2", { is: "have", applied: 1 }));
+    const sent = sentTo("n2", n1.receive("n2", { kind: "have", applied: 1 }));
     expect(sent).toHaveLength(1);
-    expect(sent[0]).toMatchObject({ is: "ordered", from: 1, entries: [{ change: change("k", 2) }] });
-    expect(n1.receive("n2", { is: "have", applied: 2 })).toEqual([]);
+    expect(sent[0]).toMatchObject({ kind: "ordered", from: 1, entries: [{ change: change("k", 2) }] });
+    expect(n1.receive("n2", { kind: "have", applied: 2 })).toEqual([]);
   });
 });
 
@@ -57,16 +57,16 @@ describe("a replica", () => {
   test("forwards a write, and replies after it has applied it", () => {
     const n2 = new SingleNode(sequencerConfig(), "n2");
     const [forwarded] = sentMessages(n2.write("k", 7));
-    expect(forwarded).toMatchObject({ to: "n1", message: { is: "order", change: change("k", 7) } });
+    expect(forwarded).toMatchObject({ to: "n1", message: { kind: "order", change: change("k", 7) } });
     const { op } = forwarded!.message as { op: number };
     const entry = { origin: "n2", op, change: change("k", 7) };
-    expect(replies(n2.receive("n1", { is: "ordered", from: 0, entries: [entry] }))).toEqual([OK]);
+    expect(replies(n2.receive("n1", { kind: "ordered", from: 0, entries: [entry] }))).toEqual([OK]);
   });
 
   test("applies entries in order and requests missing ones", () => {
     const n2 = new SingleNode(sequencerConfig(), "n2");
     expect(sentMessages(n2.receive("n1", ordered(1, "b")))).toEqual([
-      { to: "n1", message: { is: "have", applied: 0 } },
+      { to: "n1", message: { kind: "have", applied: 0 } },
     ]);
     n2.receive("n1", ordered(0, "a", "b"));
     expect(effectKinds(n2.receive("n1", ordered(0, "a")))).toEqual([]);
@@ -81,7 +81,7 @@ describe("a replica", () => {
   test("replies to a linearizable read when it has reached the position of the sequencer", () => {
     const n2 = new SingleNode(sequencerConfig(), "n2");
     const { op } = sentTo("n1", n2.read("k"))[0] as { op: number };
-    expect(replies(n2.receive("n1", { is: "so-far", op, position: 1 }))).toEqual([]);
+    expect(replies(n2.receive("n1", { kind: "so-far", op, position: 1 }))).toEqual([]);
     expect(replies(n2.receive("n1", ordered(0, "a")))).toEqual([{ ok: true, value: "a" }]);
   });
 
@@ -89,7 +89,7 @@ describe("a replica", () => {
     const n2 = new SingleNode(sequencerConfig({ consistency: "eventual", readQuorum: 2 }), "n2");
     n2.receive("n1", ordered(0, "a"));
     const { op } = sentTo("n3", n2.read("k"))[0] as { op: number };
-    const fetched: Json = { is: "fetched", op, position: 2, value: "b" };
+    const fetched: Json = { kind: "fetched", op, position: 2, value: "b" };
     expect(replies(n2.receive("n3", fetched))).toEqual([{ ok: true, value: "b" }]);
     expect(replies(new SingleNode(sequencerConfig({ consistency: "eventual" }), "n2").read("k"))).toHaveLength(1);
   });
@@ -107,9 +107,9 @@ describe("a replica", () => {
     const invalidMessages: Json[] = [
       null,
       1,
-      { is: "ordered", from: 0, entries: [7] },
-      { is: "so-far", op: 1 },
-      { is: "have" },
+      { kind: "ordered", from: 0, entries: [7] },
+      { kind: "so-far", op: 1 },
+      { kind: "have" },
     ];
     for (const message of invalidMessages) expect(n2.receive("n1", message)).toEqual([]);
   });

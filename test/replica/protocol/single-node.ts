@@ -36,7 +36,7 @@ export class SingleNode {
       ...(bug === undefined ? {} : { bug }),
     });
     this.persisted = [...persisted];
-    this.started = this.#step({ is: "start", entries: persisted, ...this.now() });
+    this.started = this.#step({ kind: "start", entries: persisted, ...this.now() });
   }
 
   readonly started: readonly Effect[];
@@ -46,7 +46,7 @@ export class SingleNode {
   }
 
   request(request: Request): readonly Effect[] {
-    return this.#step({ is: "request", id: this.#ids++, request, ...this.now() });
+    return this.#step({ kind: "request", id: this.#ids++, request, ...this.now() });
   }
 
   read(key: string): readonly Effect[] {
@@ -62,34 +62,34 @@ export class SingleNode {
   }
 
   receive(from: string, message: Json): readonly Effect[] {
-    return this.#step({ is: "message", from, message, ...this.now() });
+    return this.#step({ kind: "message", from, message, ...this.now() });
   }
 
   connected(peer: string): readonly Effect[] {
-    return this.#step({ is: "connected", peer, ...this.now() });
+    return this.#step({ kind: "connected", peer, ...this.now() });
   }
 
   fireTimer(name: string, atMs: number): readonly Effect[] {
     this.nowMs = atMs;
-    return this.#step({ is: "timer", name, ...this.now() });
+    return this.#step({ kind: "timer", name, ...this.now() });
   }
 
   #step(input: Parameters<Core["step"]>[0]): readonly Effect[] {
     const effects = this.#core.step(input);
     for (const effect of effects) {
-      if (effect.is === "persist") this.persisted.push(effect.entry);
-      else if (effect.is === "compact") this.persisted.splice(0, this.persisted.length, ...effect.entries);
+      if (effect.kind === "persist") this.persisted.push(effect.entry);
+      else if (effect.kind === "compact") this.persisted.splice(0, this.persisted.length, ...effect.entries);
     }
     return effects;
   }
 }
 
 export function replies(effects: readonly Effect[]): Reply[] {
-  return effects.flatMap((effect) => (effect.is === "reply" ? [effect.reply] : []));
+  return effects.flatMap((effect) => (effect.kind === "reply" ? [effect.reply] : []));
 }
 
 export function sentMessages(effects: readonly Effect[]): { to: string; message: Json }[] {
-  return effects.flatMap((effect) => (effect.is === "send" ? [{ to: effect.to, message: effect.message }] : []));
+  return effects.flatMap((effect) => (effect.kind === "send" ? [{ to: effect.to, message: effect.message }] : []));
 }
 
 /** The messages to one node. */
@@ -98,7 +98,7 @@ export function sentTo(to: string, effects: readonly Effect[]): Json[] {
 }
 
 export function effectKinds(effects: readonly Effect[]): string[] {
-  return effects.map((effect) => effect.is).filter((is) => is !== "timer");
+  return effects.map((effect) => effect.kind).filter((kind) => kind !== "timer");
 }
 
 export const OK: Reply = { ok: true, value: null };

@@ -104,7 +104,7 @@ describe("a commit", () => {
       ["n2", "n3"].map((to) => ({
         to,
         message: {
-          is: "together",
+          kind: "together",
           entries: [
             { ...x, after: 1 },
             { ...y, after: 0 },
@@ -120,7 +120,7 @@ describe("a commit", () => {
     leader.begin(w("x", 1));
     const effects = leader.step();
     expect(leader.persisted.at(-1)).toEqual({ key: "x", version: 1, value: 1 });
-    expect(sentTo("n2", effects)).toEqual([{ is: "replicate", entries: [{ key: "x", version: 1, value: 1 }] }]);
+    expect(sentTo("n2", effects)).toEqual([{ kind: "replicate", entries: [{ key: "x", version: 1, value: 1 }] }]);
   });
 
   test("of a read-only transaction replies immediately and has no other effect", () => {
@@ -128,7 +128,7 @@ describe("a commit", () => {
     leader.begin(r("x"), ["pop", "y"]);
     leader.step();
     leader.step();
-    expect(leader.step()).toEqual([{ is: "reply", id: 0, reply: ok(["r", "x", null], ["pop", "y", null]) }]);
+    expect(leader.step()).toEqual([{ kind: "reply", id: 0, reply: ok(["r", "x", null], ["pop", "y", null]) }]);
   });
 
   test("waits for its quorum, and is partial without it", () => {
@@ -139,7 +139,7 @@ describe("a commit", () => {
       ["x", 1],
       ["y", 1],
     ];
-    expect(replies(leader.receive("n3", { is: "ack", acks }))).toEqual([ok(w("x", 1), w("y", 1))]);
+    expect(replies(leader.receive("n3", { kind: "ack", acks }))).toEqual([ok(w("x", 1), w("y", 1))]);
     leader.begin(w("x", 2));
     leader.finish();
     expect(replies(leader.fireTimer("write-deadline", leader.nowMs + 100))).toEqual([
@@ -307,7 +307,7 @@ const entry = (key: string, version: number, value: Json): { key: string; versio
   version,
   value,
 });
-const together = (...entries: readonly Json[]): Json => ({ is: "together", entries });
+const together = (...entries: readonly Json[]): Json => ({ kind: "together", entries });
 const dump = (n2: SingleNode): Json => {
   const [reply] = replies(n2.request({ op: "dump" }));
   return reply?.ok ? reply.value : null;
@@ -326,7 +326,7 @@ describe("a follower", () => {
       ["x", 1],
       ["y", 1],
     ];
-    expect(sentMessages(effects)).toEqual([{ to: "n1", message: { is: "ack", acks } }]);
+    expect(sentMessages(effects)).toEqual([{ to: "n1", message: { kind: "ack", acks } }]);
     expect(dump(new SingleNode(leaderConfig(), "n2", n2.persisted))).toEqual({ x: ["a"], y: ["b"] });
   });
 
@@ -362,9 +362,9 @@ describe("catching up", () => {
     leader.write("other", 4);
     const again = sentTo("n2", leader.fireTimer("resend", leader.nowMs + 300));
     expect(again).toEqual([
-      { is: "replicate", entries: [{ key: "other", version: 4, value: 4 }] },
+      { kind: "replicate", entries: [{ key: "other", version: 4, value: 4 }] },
       {
-        is: "together",
+        kind: "together",
         entries: [
           { key: "y", version: 2, value: 2 },
           { key: "z", version: 3, value: 3 },
@@ -378,17 +378,17 @@ describe("catching up", () => {
     const leader = new Leader("serializable");
     leader.txn(w("x", 1), w("y", 1));
     expect(sentTo("n2", leader.write("x", 2))).toEqual([
-      { is: "together", entries: [{ key: "x", version: 2, value: 2, after: 1 }] },
+      { kind: "together", entries: [{ key: "x", version: 2, value: 2, after: 1 }] },
     ]);
     const acks = [
       ["x", 2],
       ["y", 1],
     ];
-    leader.receive("n2", { is: "ack", acks });
+    leader.receive("n2", { kind: "ack", acks });
     const effects = leader.write("x", 3);
-    expect(sentTo("n2", effects)).toEqual([{ is: "replicate", entries: [{ key: "x", version: 3, value: 3 }] }]);
+    expect(sentTo("n2", effects)).toEqual([{ kind: "replicate", entries: [{ key: "x", version: 3, value: 3 }] }]);
     expect(sentTo("n3", effects)).toEqual([
-      { is: "together", entries: [{ key: "x", version: 3, value: 3, after: 2 }] },
+      { kind: "together", entries: [{ key: "x", version: 3, value: 3, after: 2 }] },
     ]);
   });
 

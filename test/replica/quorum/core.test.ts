@@ -5,10 +5,10 @@ import { SingleNode, OK, effectKinds, quorumConfig, replies, sentMessages, sentT
 
 const lww = (clockMs: number, node: string, value: Json, sequence = 1): Json => ({ clockMs, node, sequence, value });
 const opOf = (effects: readonly Effect[]): number => (sentMessages(effects)[0]!.message as { op: number }).op;
-const fetched = (op: number, state: Json): Json => ({ is: "fetched", op, state });
-const fetch = (key: string): Json => ({ is: "fetch", op: 3, key });
-const stored = (op: number): Json => ({ is: "stored", op });
-const store = (key: string, state: Json, op: number | null = null): Json => ({ is: "store", op, key, state });
+const fetched = (op: number, state: Json): Json => ({ kind: "fetched", op, state });
+const fetch = (key: string): Json => ({ kind: "fetch", op: 3, key });
+const stored = (op: number): Json => ({ kind: "stored", op });
+const store = (key: string, state: Json, op: number | null = null): Json => ({ kind: "store", op, key, state });
 
 describe("a write", () => {
   test("is persisted locally before it is sent to the other replicas", () => {
@@ -66,8 +66,8 @@ describe("a replica", () => {
     const invalidMessages: Json[] = [
       null,
       "x",
-      { is: "store", op: 1, key: "k", state: 7 },
-      { is: "stored" },
+      { kind: "store", op: 1, key: "k", state: 7 },
+      { kind: "stored" },
       fetched(-1, null),
     ];
     for (const message of invalidMessages) expect(n2.receive("n1", message)).toEqual([]);
