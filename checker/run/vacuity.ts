@@ -22,7 +22,7 @@ export interface VacuityOptions {
 
 /**
  * `valid` if the run had ok reads and ok writes, every planned fault began and ended, operations overlapped the faults, and
- * for each kind of fault at least one took effect. Otherwise `unknown`, with all reasons. Never `invalid`.
+ * for each kind of fault at least one took effect, and a write succeeded before the last crash. Otherwise `unknown`, with all reasons. Never `invalid`.
  *
  * A kind that never took effect proves nothing about that kind, whatever the others did: a database that does not use the
  * links between its nodes is not tested by partitions. Single faults without effect are only counted.
@@ -45,7 +45,7 @@ export const checkVacuity = (history: History, options?: VacuityOptions): Verdic
   const judged = allowIdleFaults ? faults.map((fault) => ({ ...fault, effective: null })) : faults;
   const reasons = [
     ...explainMissingEffects(history, counts),
-    ...(options === undefined ? [] : collectReasons(counts, judged)),
+    ...(options === undefined ? [] : [...collectReasons(counts, judged), ...explainEarlyCrashes(history, options)]),
   ];
   const idle = faults.filter(({ effective }) => effective === false).length;
   return {
@@ -137,6 +137,28 @@ const explainMissingEffects = (history: History, { okReads, okWrites }: Counts):
     ? missing
     : [...missing, `${formatCount(first[1], "operation")} ended with "${first[0].slice(0, ERROR_LENGTH_MAX)}"`];
 };
+
+/** Faults that test durability. */
+const CRASHES: ReadonlySet<string> = new Set(["kill", "damage"]);
+
+/** A crash can lose only what was acknowledged. One that precedes all writes is taken as intended, for example at 0 s. */
+function explainEarlyCrashes(history: History, { operations }: VacuityOptions): readonly string[] {
+  const last = history.faults.findLast(({ f, phase }) => phase === "begin" && CRASHES.has(f));
+  if (last === undefined) return [];
+  const columns = columnsOf(history);
+  const { count, type, invoked, completed } = columns;
+  let tried = 0;
+  for (let row = 0; row < count && invoked[row]! < last.index; row++) {
+    if (completed[row] === NEVER || completed[row]! > last.index) continue;
+    if (!effectsOfRow(columns, row, operations).writes) continue;
+    if (type[row] === OK) return [];
+    tried++;
+  }
+  if (tried === 0) return [];
+  return [
+    `none of ${formatCount(tried, "write")} succeeded before fault ${last.fault} (${last.f}), so there was nothing to lose`,
+  ];
+}
 
 /** Maximum number of faults that are named per reason; further ones are counted. */
 const NAMED_MAX = 5;

@@ -163,3 +163,18 @@ test("transactions count as reads and writes by their micro-operations, dequeues
   expect(counts("dequeue", null)).toEqual([1, 1]);
   expect(counts("enqueue", 1)).toEqual([0, 1]);
 });
+
+test("a kill tests nothing if every write before it failed or timed out", () => {
+  const judge = (first: Line, at: number) =>
+    checkVacuity(
+      history(
+        [first, w(4, 5, 2), r(7, 8, 2)],
+        [fault(at, "begin", null, "f1", "kill"), fault(6, "end", effect, "f1", "kill")],
+      ),
+      { plannedFaults: ["f1"] },
+    );
+  for (const type of ["fail", "info"] as const)
+    expect(judge({ ...w(1, 2, 1), type }, 3).because).toContain("none of 1 write succeeded before fault f1 (kill)");
+  expect(judge(w(1, 2, 1), 3).status).toBe("valid");
+  expect(judge({ ...w(1, 2, 1), type: "fail" }, 0).status).toBe("valid");
+});
