@@ -116,8 +116,9 @@ export const toShownOperation = (op: Operation): ShownOperation => ({
   value: op.type === "ok" && (ANSWERS.has(op.f) || microOperations(op.result) !== null) ? op.result : op.value,
 });
 
-/** Capitalizes the first word of a sentence. */
-export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+/** Capitalizes the first word of a sentence, unless it is a name such as n2. */
+export const capitalize = (text: string): string =>
+  /^[\w-]+\d/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 
 /**
  * Splits a recorded error into its name and message: `timeout: no answer in 1000 ms` -> ["timeout", "no answer in 1000
