@@ -62,6 +62,8 @@ export interface JudgeOptions {
   readonly allowVacuous?: boolean;
   /** The history is from a run of kvtest, so it must record the end of the run. Default: if it records any of it. */
   readonly isRun?: boolean;
+  /** Also claim `converges` if the run found nodes that serve no clients but answer reads. Default: true. */
+  readonly convergesIfReadable?: boolean;
   /** The minimum share of successful operations, 0..1, for the claim "available". */
   readonly availability?: number;
   /** Step budget of the linearizability search. */
@@ -182,12 +184,9 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
   const evidence = ["survived", "completed"].filter((name) => of(name) !== null);
   // A checker of the user replaces a built-in one of the same name.
   const replaced = (options.checkers ?? []).map(({ name }) => name).filter((checker) => !isEvidence({ checker }));
+  const isAdded = options.convergesIfReadable !== false && readRunRecord(history)?.wait?.addsClaim === true;
   const claims: string[] = [
-    ...new Set(
-      [...options.claims, ...(readRunRecord(history)?.wait?.addsClaim === true ? ["converges"] : [])].filter(
-        (claim) => !replaced.includes(claim),
-      ),
-    ),
+    ...new Set([...options.claims, ...(isAdded ? ["converges"] : [])].filter((claim) => !replaced.includes(claim))),
     ...evidence,
     ...(allowVacuous ? [] : ["not-vacuous"]),
   ];

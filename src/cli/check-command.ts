@@ -260,6 +260,7 @@ async function checkRead(
       : {
           ...requiredModels(run.config),
           isRun: true,
+          convergesIfReadable: expected === null,
           trustClient: run.config.database.hasOwnClient,
           availability: run.config.maelstrom?.availability ?? undefined,
         };

@@ -185,7 +185,7 @@ function describeSwarm({ swarm }: FaultSchedule): string {
 function formatResult({ dir, config, verdict, violations, interrupted }: RunResult, isVerbose: boolean): string {
   const style = readTerminalStyle();
   const here = relative(process.cwd(), dir) || ".";
-  const subject = describeSubject(config);
+  const subject = describeSubject(config, verdict);
   const columns = Math.max(40, Math.min(100, style.columns));
   return [
     ...(interrupted && verdict.status === "invalid" ? ["The run was interrupted after this had happened.", ""] : []),
@@ -202,5 +202,5 @@ function formatResult({ dir, config, verdict, violations, interrupted }: RunResu
 function formatJson({ dir, config, verdict, violations, logs, interrupted }: RunResult): string {
   const described = violations.map(({ violation }) => violation);
   const { seed, command } = config;
-  return `${JSON.stringify({ dir, seed, command, interrupted, subject: describeSubject(config), ...verdict, violations: described, logs })}\n`;
+  return `${JSON.stringify({ dir, seed, command, interrupted, subject: describeSubject(config, verdict), ...verdict, violations: described, logs })}\n`;
 }

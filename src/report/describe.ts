@@ -4,6 +4,7 @@ import type { RunConfig } from "../config/config.js";
 import { definitionOf } from "../workload/workload.js";
 import { formatNumber, formatDuration, formatList } from "./chart/format.js";
 import { formatCount } from "../../checker/base/text.js";
+import type { RunVerdict } from "../../checker/judge.js";
 
 /** `etcd 3.4.23; reads=linearizable`. */
 export const describeStore = ({ database: { name, version, settings } }: RunConfig): string =>
@@ -39,7 +40,7 @@ export const describeNemesis = (config: RunConfig): string => {
 };
 
 /** The line below the verdict. */
-export const describeRun = (config: RunConfig): readonly string[] => [
+export const describeRun = (config: RunConfig, verdict: RunVerdict | null = null): readonly string[] => [
   `${describeWorkloadName(config)} on ${formatCount(config.nodes.length, "node")}`,
   ...describeStore(config).split("; "),
   config.nemesis.faults.length === 0 ? "no faults" : `faults: ${formatList(config.nemesis.faults)}`,
@@ -47,7 +48,7 @@ export const describeRun = (config: RunConfig): readonly string[] => [
   ...(config.rate === null ? [] : [`${formatNumber(config.rate)} operations/s offered`]),
   formatDuration(config.timeLimitMs),
   `seed ${config.seed}`,
-  `expected: ${describeSubject(config).expected.join(", ") || "nothing"}`,
+  `expected: ${describeSubject(config, verdict).expected.join(", ") || "nothing"}`,
 ];
 
 /** What a verdict is about. */
@@ -60,12 +61,14 @@ export interface Subject {
   readonly expected: readonly string[];
 }
 
-export function describeSubject(config: RunConfig): Subject {
+export function describeSubject(config: RunConfig, verdict: RunVerdict | null = null): Subject {
   const { database, nodes, workload, claims, limits = [], checkers = [] } = config;
   const models = "consistency" in workload ? (workload.consistency ?? []) : [];
   const named = claims.flatMap((claim) =>
     ["consistency", "isolation"].includes(claim) && models.length > 0 ? models : claim,
   );
+  // The run may have found nodes that serve no clients but answer reads.
+  if (verdict?.claims.includes("converges") === true) named.push("converges");
   const { name, version, settings } = database;
   return {
     database: name,

@@ -95,7 +95,7 @@ export async function judgeRun(
         const described = violations.map(({ violation }) => violation);
         const stored: StoredVerdict = {
           ...verdict,
-          subject: describeSubject(config),
+          subject: describeSubject(config, verdict),
           violations: described,
           history: { events: read.history.events, sha256: hashFile(file) },
         };

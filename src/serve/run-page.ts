@@ -27,7 +27,7 @@ export const renderRunPage = (run: RunPageData): string => {
   const inProgress = verdict === null && state !== "abandoned" && state !== "finished";
   const hasReport = files.some(({ path }) => path === "report.html");
   const body = html`<h1>${id}</h1>
-${config === null ? html`<p class="note">Cannot read <code>config.json</code>.</p>` : html`<p class="tested">${describeRun(config).map((part) => html`<span>${part}</span> `)}</p>`}
+${config === null ? html`<p class="note">Cannot read <code>config.json</code>.</p>` : html`<p class="tested">${describeRun(config, verdict).map((part) => html`<span>${part}</span> `)}</p>`}
 ${verdict === null ? EMPTY_HTML : html`<p><span class="verdict ${verdict.status}">${renderVerdictIcon(verdict.status)}${verdict.status}</span></p><p class="because">${truncate(verdict.because, 700)}</p>`}
 ${verdict === null && state === "abandoned" ? html`<p class="note">This run has no verdict. Check its history with <code>kvtest check</code>.</p>` : EMPTY_HTML}
 <div class="bar-of">
