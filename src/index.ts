@@ -23,7 +23,7 @@ export {
   runSteps,
   type TransactionAccess,
 } from "./client/database.js";
-export type { Endpoint } from "./client/connection.js";
+export type { Endpoint } from "./core/endpoint.js";
 export type { HttpRequest, HttpTemplate } from "./client/http-template.js";
 export type { TxnStep } from "./workload/txn.js";
 export { defineConfig, type SuiteDefinition, type SuiteFlags, type TestDefinition } from "./suite/definition.js";

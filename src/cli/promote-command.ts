@@ -1,7 +1,8 @@
 /** `kvtest cluster promote`: makes a node the leader. */
 
 import { Command } from "commander";
-import { type Address, ReplicaConnection } from "../client/connection.js";
+import type { Address } from "../core/endpoint.js";
+import { ReplicaConnection } from "../reference/connection.js";
 import type { Json } from "../replica/protocol/wire.js";
 import { duration, parseValue } from "../config/option.js";
 import { EXIT, UsageError } from "./exit.js";

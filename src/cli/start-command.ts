@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Command } from "commander";
-import { Cluster } from "../cluster/cluster.js";
+import { startReferenceCluster } from "../reference/cluster.js";
 import { CLUSTER_OPTIONS, type ClusterFlags, parseClusterFlags } from "../config/flags.js";
 import { describeProtocol } from "../reference/database.js";
 import { addOptions, OUTPUT_GROUP, shortenHelp } from "./test-options.js";
@@ -51,7 +51,13 @@ async function stayUp(flags: Flags): Promise<void> {
   const temporary = flags.dir === undefined ? mkdtempSync(join(tmpdir(), "kvtest-")) : null;
   const shutdown = handleShutdown(() => undefined);
   try {
-    const cluster = await Cluster.start({ nodes, protocol, ...rest, dir: temporary ?? flags.dir ?? ".", portBase });
+    const cluster = await startReferenceCluster({
+      nodes,
+      protocol,
+      ...rest,
+      dir: temporary ?? flags.dir ?? ".",
+      portBase,
+    });
     shutdown.onEmergency(() => cluster.killNow());
     const title = describeProtocol(protocol, nodes.length).join("; ");
     const control = await serveControl(new ClusterControl(cluster, title));

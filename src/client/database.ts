@@ -3,7 +3,7 @@
  * Each part is a function or a template in plain data, so that a YAML file can describe a database too.
  */
 
-import type { Address, Endpoint } from "./connection.js";
+import type { Address, Endpoint } from "../core/endpoint.js";
 import type { NetworkKind } from "./network.js";
 import { type ClientWith, type DatabaseClient, fillTemplate } from "./database-client.js";
 import { createHttpClient, type HttpTemplate } from "./http-template.js";

@@ -2,7 +2,7 @@
 
 import { Agent, request } from "node:http";
 import { type Json, parseJson } from "../../checker/base/json.js";
-import type { Address, Endpoint } from "./connection.js";
+import type { Address, Endpoint } from "../core/endpoint.js";
 import { type OperationOptions, type DatabaseClient, fillTemplate, DefiniteError } from "./database-client.js";
 import { errorMessage } from "../../checker/base/text.js";
 

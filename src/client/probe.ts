@@ -1,7 +1,7 @@
 /** Reads a number from a node, such as its clock or its count of disk errors. */
 
 import type { Json } from "../../checker/history/event.js";
-import type { Address } from "./connection.js";
+import type { Address } from "../core/endpoint.js";
 import { requestJson, type HttpRequest } from "./http-template.js";
 
 /**

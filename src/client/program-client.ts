@@ -18,7 +18,7 @@ import { createInterface } from "node:readline";
 import type { Json } from "../../checker/history/event.js";
 import { findExecutable } from "../../nemesis/index.js";
 import { isObject } from "../../checker/base/json.js";
-import type { Address } from "./connection.js";
+import type { Address } from "../core/endpoint.js";
 import { type DatabaseClient, DefiniteError, type DefiniteErrorName, fillTemplate } from "./database-client.js";
 import { ERRORS } from "./outcome.js";
 

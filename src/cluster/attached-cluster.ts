@@ -8,7 +8,7 @@ import { connect } from "node:net";
 import { type EndCommand, poll, REAL_TIME, runAtEnd, type System, type Target } from "../../nemesis/index.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { withTimeout } from "../../nemesis/timeout.js";
-import type { Endpoint } from "../client/connection.js";
+import type { Endpoint } from "../core/endpoint.js";
 import { type DatabaseDefinition, fillTemplate, type NamedAddress, type NodeAction } from "../client/database.js";
 import { runForeignCode } from "../client/foreign-code.js";
 import { hideSecrets } from "../client/secrets.js";

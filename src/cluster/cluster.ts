@@ -5,6 +5,7 @@
 
 import { once } from "node:events";
 import { join, resolve } from "node:path";
+import type { Duplex } from "node:stream";
 import {
   CLIENTS,
   createBypassWatcher,
@@ -17,22 +18,19 @@ import {
   type System,
   type Target,
 } from "../../nemesis/index.js";
-import { type Address, ReplicaConnection, type Dial, type Endpoint } from "../client/connection.js";
+import type { Address, Endpoint } from "../core/endpoint.js";
 import type { DatabaseDefinition, NodeSpec } from "../client/database.js";
-import { createAdminActions } from "../client/admin.js";
 import type { TestCluster } from "../client/test-cluster.js";
 import { type DatacenterConfig, distanceBetween } from "../config/datacenters.js";
 import type { NodeHardware } from "./node-hardware.js";
-import { createAdminClient, type RunningNode } from "./admin-client.js";
 import { type Host, openLocalHost } from "./local-host.js";
 import { ClusterNode, NodeStartError } from "./node.js";
 import { createExternalProgram } from "./external-database.js";
-import type { NodeProgram } from "./node-program.js";
-import { type ReferenceOptions, createReferenceProgram } from "./reference-store.js";
+import type { NodeProgram, RunningNode } from "./node-program.js";
 import type { NetworkKind } from "../client/network.js";
 import { createHostProgram } from "./host-program.js";
 import type { RemoteHost } from "./remote-host.js";
-import { openClusterNetwork, type ClusterNetwork, OWN_PORT_BASE } from "./network.js";
+import { openClusterNetwork, type ClusterNetwork } from "./network.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 
 const REMOVED = "it was removed from the cluster";
@@ -41,7 +39,7 @@ const UNKNOWN_ADDRESS: Address = { host: "127.0.0.1", port: 0 };
 /** What data centres need of the network. */
 const DISTANCE: Fault = { f: "delay", links: [], latencyMs: 0 };
 
-interface CommonOptions {
+export interface ClusterOptions {
   readonly nodes: readonly string[];
   /** The nodes write to `data/` and `logs/` in this directory. */
   readonly dir: string;
@@ -59,11 +57,8 @@ interface CommonOptions {
   readonly datacenters?: DatacenterConfig;
 }
 
-/** A cluster of the reference store. */
-export type ClusterOptions = CommonOptions & ReferenceOptions;
-
 /** A cluster of an external database. */
-export interface ExternalClusterOptions extends CommonOptions {
+export interface ExternalClusterOptions extends ClusterOptions {
   readonly database: DatabaseDefinition;
   /** Working directory of the nodes, unless the database definition has one. */
   readonly cwd: string;
@@ -95,15 +90,8 @@ export class Cluster implements TestCluster {
     this.#program = program;
   }
 
-  /** Starts all nodes concurrently. Resolves when all are ready. If one fails, stops all of them and throws. */
-  static start(options: ClusterOptions | ExternalClusterOptions): Promise<Cluster> {
-    const hosts = options.hosts ?? shareLocalHost(options);
-    if (!("database" in options)) {
-      const hasOwnPorts = options.network === "namespaces" || options.network === "hosts";
-      const portBase = options.portBase ?? (hasOwnPorts ? OWN_PORT_BASE : null);
-      const needsFixedPorts = options.network === "direct";
-      return Cluster.#start(options, hosts, createReferenceProgram({ ...options, hosts, portBase, needsFixedPorts }));
-    }
+  static start(options: ExternalClusterOptions): Promise<Cluster> {
+    const hosts = listHosts(options);
     let cluster: Cluster | null = null;
     const addresses = () =>
       cluster?.nodes.map(({ name }) => ({ name, ...(cluster?.directAddressOf(name) ?? UNKNOWN_ADDRESS) }));
@@ -120,7 +108,7 @@ export class Cluster implements TestCluster {
       options.hosts === undefined
         ? program
         : createHostProgram(program, { hosts: options.hosts, cwd, files: database.files });
-    return Cluster.#start(options, hosts, adapted, (onCreated) => {
+    return Cluster.launch(options, hosts, adapted, (onCreated) => {
       cluster = onCreated;
     }).catch((error: unknown) => {
       if (error instanceof NodeStartError && options.network === "namespaces" && database.network === undefined)
@@ -130,8 +118,9 @@ export class Cluster implements TestCluster {
     });
   }
 
-  static async #start(
-    options: CommonOptions,
+  /** Starts all nodes concurrently. Resolves when all are ready. If one fails, stops all of them and throws. */
+  static async launch(
+    options: ClusterOptions,
     hosts: readonly Host[],
     program: NodeProgram,
     onCreated: (cluster: Cluster) => void = () => undefined,
@@ -247,12 +236,14 @@ export class Cluster implements TestCluster {
 
   readonly time = REAL_TIME;
 
-  readonly dial: Dial = (node, timeoutMs, from) =>
-    ReplicaConnection.over(this.#network.dial(node, this.#portOf(node), from), timeoutMs);
+  /** A stream to the node. `from`: the node whose links it takes. Default: the links of the clients. */
+  connect(node: string, from?: string): Duplex {
+    return this.#network.dial(node, this.#portOf(node), from);
+  }
 
   /** Where a client connects to the node. It is a link, so that clients can be partitioned from nodes too. */
   endpointOf(node: string): Endpoint {
-    return { name: node, ...this.addressOf(node), connect: () => this.#network.dial(node, this.#portOf(node)) };
+    return { name: node, ...this.addressOf(node), connect: () => this.connect(node) };
   }
 
   /** The address of that link. */
@@ -280,7 +271,7 @@ export class Cluster implements TestCluster {
       allowExit: (reason, forMs) => node.allowExit(reason, forMs),
     }));
     const { faults: network } = this.#network;
-    const { leader, maintain, adminSupport } = this.#program;
+    const { leader, maintain, administer } = this.#program;
     const listNodes = (): readonly RunningNode[] => this.#runningNodes();
     return {
       targets,
@@ -288,7 +279,7 @@ export class Cluster implements TestCluster {
       ...this.#watchBypass(),
       ...(leader === null ? {} : { leader: () => leader(listNodes()) }),
       ...(maintain && { maintain }),
-      ...(adminSupport === undefined ? {} : createAdminActions(createAdminClient(listNodes), adminSupport)),
+      ...administer?.(listNodes),
       ...this.#membership(),
     };
   }
@@ -381,7 +372,9 @@ export class Cluster implements TestCluster {
   }
 }
 
-function shareLocalHost({ nodes, dir, journal }: CommonOptions): readonly Host[] {
+/** The host of each node. */
+export function listHosts({ nodes, dir, journal, hosts }: ClusterOptions): readonly Host[] {
+  if (hosts !== undefined) return hosts;
   const host = openLocalHost(dir, { journal });
   return nodes.map(() => host);
 }

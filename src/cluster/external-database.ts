@@ -3,7 +3,7 @@
 import { get } from "node:http";
 import { connect } from "node:net";
 import { errorMessage } from "../../checker/base/text.js";
-import type { Address } from "../client/connection.js";
+import type { Address } from "../core/endpoint.js";
 import {
   type DatabaseDefinition,
   type Membership,

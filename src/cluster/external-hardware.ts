@@ -21,7 +21,7 @@ import {
 } from "../../nemesis/index.js";
 import { canMount } from "../../nemesis/host/privileges.js";
 import { HostError } from "./host-error.js";
-import type { Address } from "../client/connection.js";
+import type { Address } from "../core/endpoint.js";
 import type { HardwareFaultConfig, LaunchCommand, NodeSpec, Probe } from "../client/database.js";
 import { readProbe } from "../client/probe.js";
 import type { HardwareFaults, NodeHardware, NodeHardwareOptions } from "./node-hardware.js";

@@ -15,9 +15,8 @@ import { type ProgramOptions, type StartedProgram, startProgram } from "../../ne
 import { HostError } from "./host-error.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { listensAt, listSockets, readSocketTable } from "../../nemesis/host/sockets.js";
-import type { Address } from "../client/connection.js";
+import type { Address } from "../core/endpoint.js";
 import type { LaunchCommand } from "../client/database.js";
-import type { ReadyLine } from "../replica/protocol/wire.js";
 import { Guardian } from "./guardian.js";
 import { createReferenceHardware, type ReferenceHardware } from "./reference-hardware.js";
 import { prepareWithoutRoot } from "./without-root.js";
@@ -59,6 +58,17 @@ export interface NodeLaunch extends LaunchCommand, NodePlacement {
   readonly withoutRoot?: boolean;
   /** Whether the program prints a ready line on stdout. Otherwise its stdout goes to the log. */
   readonly hasReadyLine: boolean;
+}
+
+/** The JSON that a program may print on stdout, once it accepts requests. */
+export interface ReadyLine {
+  readonly ready: true;
+  readonly name: string;
+  readonly port: number;
+  readonly httpPort: number;
+  readonly pid: number;
+  /** The Unix socket, if it listens on one. */
+  readonly path?: string;
 }
 
 /** Runs the program of one node. Arguments and results are JSON values, because the node may be on a remote host. */

@@ -12,7 +12,7 @@ import {
   openNamespaces,
   type Fault,
 } from "../../nemesis/index.js";
-import type { Address } from "../client/connection.js";
+import type { Address } from "../core/endpoint.js";
 import { USER_ID } from "../../nemesis/host/privileges.js";
 import { formatAdmissionRules } from "../../nemesis/network/firewall.js";
 import type { DatabaseDefinition } from "../client/database.js";

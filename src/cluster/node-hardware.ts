@@ -2,7 +2,7 @@
 
 import type { UndoJournal, Target } from "../../nemesis/index.js";
 import type { LaunchCommand } from "../client/database.js";
-import type { ReadyLine } from "../replica/protocol/wire.js";
+import type { ReadyLine } from "./local-host.js";
 
 export type HardwareFaults = Partial<
   Pick<Target, "setClock" | "readClock" | "setDisk" | "diskHits" | "diskFailures" | "damage" | "damages" | "wipe">

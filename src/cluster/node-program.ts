@@ -1,12 +1,13 @@
 /** The interface between a cluster and the program that its nodes run. */
 
 import type { Framing, System } from "../../nemesis/index.js";
-import type { RunningNode } from "./admin-client.js";
-import type { Address } from "../client/connection.js";
+import type { Address } from "../core/endpoint.js";
 import type { DatabaseDefinition, LaunchCommand, NodeSpec } from "../client/database.js";
-import type { ReadyLine } from "../replica/protocol/wire.js";
 import type { NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
-import type { NodeLaunch } from "./local-host.js";
+import type { NodeLaunch, ReadyLine } from "./local-host.js";
+
+/** The name and listen address of a node whose process is running. */
+export type RunningNode = Address & { readonly name: string };
 
 export interface NodeProgram {
   /** `ready`: the latest ready line of the node; null at its first start. */
@@ -39,8 +40,8 @@ export interface NodeProgram {
   isFormed?(): Promise<boolean>;
   /** Called once, when the cluster has formed for the first time. */
   prepare?(): Promise<void>;
-  /** Whether members can be added and removed, and leaders promoted. Default: neither. */
-  readonly adminSupport?: { readonly members: boolean; readonly leader: boolean };
-  /** The same for an external database. `remove` is called before the node stops, `add` before it starts without data. */
+  /** For nodes that add and remove members or promote leaders while they run. */
+  administer?(this: void, up: () => readonly RunningNode[]): Pick<System, "members" | "remove" | "add" | "promote">;
+  /** For members that stop when they leave. `remove` is called before the node stops, `add` before it starts without data. */
   readonly membership?: Required<Pick<System, "members" | "remove" | "add">>;
 }

@@ -3,10 +3,10 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ProcessState, ProcessTarget } from "../../nemesis/index.js";
-import type { Address } from "../client/connection.js";
+import type { Address } from "../core/endpoint.js";
 import { hideSecrets } from "../client/secrets.js";
 import type { NodeSpec } from "../client/database.js";
-import type { ReadyLine } from "../replica/protocol/wire.js";
+import type { ReadyLine } from "./local-host.js";
 import type { NodeHardware } from "./node-hardware.js";
 import type { ExitStatus, NodePlacement, NodeRunner } from "./local-host.js";
 import type { NodeProgram } from "./node-program.js";

@@ -6,7 +6,7 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Damage, damageFiles, createDraw, wipeFolder } from "../../nemesis/index.js";
-import type { Address } from "../client/connection.js";
+import type { Address } from "../core/endpoint.js";
 import type { HardwareFaults } from "./node-hardware.js";
 
 /** Arguments and results are JSON values, because the node may be on a remote host. */

@@ -1,7 +1,6 @@
 /** The description of a protocol mode of the reference store. Each mode is one record in its own file. */
 
 import { majorityOf } from "../../checker/base/quorum.js";
-import type { Leadership } from "../client/leadership.js";
 import type { LeaderConfig, NodeName, ProtocolConfig } from "../replica/protocol/wire.js";
 import { ISOLATIONS } from "./config.js";
 import type { DatacenterConfig } from "./datacenters.js";
@@ -170,3 +169,6 @@ export const scaleQuorums = ({ readQuorum, writeQuorum }: Quorums, before: numbe
 export function scaleQuorum(quorum: number, before: number, now: number): number {
   return quorum === majorityOf(before) ? majorityOf(now) : Math.min(quorum, now);
 }
+
+/** No node leads, the nodes elect a leader, or always the same node leads (in sequencer mode the sequencer). */
+export type Leadership = "none" | "elected" | { readonly always: string };

@@ -1,6 +1,6 @@
 /** All protocol modes of the reference store, and questions about a protocol that may also be an external database's. */
 
-import type { Leadership } from "../client/leadership.js";
+import type { Leadership } from "./mode.js";
 import type { ProtocolConfig } from "../replica/protocol/wire.js";
 import { ABD_MODE } from "./abd-mode.js";
 import type { ExternalProtocol, RunConfig } from "./config.js";

@@ -1,6 +1,6 @@
 /** PostgreSQL: one server, or a fixed primary with streaming replicas. */
 
-import type { Address } from "../client/connection.js";
+import type { Address } from "../core/endpoint.js";
 import type { DatabaseDefinition, NamedAddress, NodeSpec, Promises } from "../client/database.js";
 import { findProgram } from "../client/installed-program.js";
 import { quoteArgument } from "../client/quote-argument.js";

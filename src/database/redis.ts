@@ -16,7 +16,7 @@ import {
   type NodeSpec,
   type Promises,
 } from "../client/database.js";
-import type { Address } from "../client/connection.js";
+import type { Address } from "../core/endpoint.js";
 import { isReadOnlyTxn, type TxnStep } from "../workload/txn.js";
 import { type BuiltInDatabase, Password, RUN_FLAGS } from "./built-in.js";
 import { RedisConnection, type RedisReply } from "./redis-connection.js";

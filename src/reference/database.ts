@@ -1,13 +1,13 @@
 /** The `Database` of the reference store: a cluster of processes, or its simulation. */
 
 import type { Client } from "../client/client.js";
-import type { Dial } from "../client/connection.js";
-import { ElectedLeaderClient } from "../client/elected-leader-client.js";
-import { RegisterClient } from "../client/register-client.js";
-import { TxnClient } from "../client/txn-client.js";
+import type { Dial } from "./connection.js";
+import { ElectedLeaderClient } from "./elected-leader-client.js";
+import { RegisterClient } from "./register-client.js";
+import { TxnClient } from "./txn-client.js";
 import type { Time } from "../../nemesis/index.js";
-import { Cluster } from "../cluster/cluster.js";
-import { SimulatedCluster } from "../cluster/simulated-cluster.js";
+import { startReferenceCluster } from "./cluster.js";
+import { SimulatedCluster } from "./simulated-cluster.js";
 import type { DatabaseInfo, TestConfig } from "../config/config.js";
 import { isRemote } from "../config/datacenters.js";
 import { parseTestFlags } from "../config/external-test.js";
@@ -28,7 +28,7 @@ export const REFERENCE_STORE: Database = {
     const cluster =
       test.simulated === true
         ? new SimulatedCluster({ nodes, protocol, seed, datacenters, bug })
-        : await Cluster.start({ ...describePlacement(context), protocol, fsync, seed, bug, portBase: null });
+        : await startReferenceCluster({ ...describePlacement(context), protocol, fsync, seed, bug, portBase: null });
     return { cluster, clients: describeClients(test, cluster) };
   },
 };

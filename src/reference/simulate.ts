@@ -8,7 +8,7 @@ import { NO_UNDO_JOURNAL } from "../../nemesis/index.js";
 import type { FaultSchedule } from "../config/config.js";
 import type { TestConfig } from "../config/flags.js";
 import { HistoryWriter } from "../run/history-writer.js";
-import { SimulatedCluster, type SimulatedClusterOptions } from "../cluster/simulated-cluster.js";
+import { SimulatedCluster, type SimulatedClusterOptions } from "./simulated-cluster.js";
 import { createJudgeOptions, type CheckOptions } from "../run/judge-options.js";
 import { SILENT_OBSERVER } from "../run/observer.js";
 import { runPhases } from "../run/phases.js";

@@ -1,6 +1,5 @@
 /** Compares two runs: settings that differ, results of the checkers, and measurements with the better value marked. */
 
-import { SETTING_NAMES } from "../config/protocol-flags.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { RunConfig } from "../config/config.js";
 import { type CheckerDetails, readCheckerDetails } from "./findings.js";
@@ -110,8 +109,22 @@ const OPTIONS: { readonly [path: string]: readonly [option: string, unit?: "s"] 
   "nemesis.intervalMs": ["--nemesis-interval", "s"],
   "nemesis.timing": ["--schedule"],
   "protocol.consistency": ["--set reads"],
+  "protocol.database": ["--db"],
+  "protocol.image": ["--db-image"],
   "protocol.read": ["--set reads"],
 };
+
+/** What is not given with `--set`. */
+const DATABASE_FLAGS: ReadonlySet<string> = new Set([
+  "--db",
+  "--db-image",
+  "--mode",
+  "--write-quorum",
+  "--read-quorum",
+  "--read-from",
+  "--replication-delay",
+  "--isolation",
+]);
 
 const compareSettings = (a: RunConfig | null, b: RunConfig | null): readonly ComparedSetting[] => {
   const [left, right] = [a, b].map((config) => new Map(config === null ? [] : listSettings(config, "")));
@@ -127,12 +140,10 @@ const listSettings = (node: object, prefix: string): readonly (readonly [option:
     if (IGNORED.has(path) || value === null) return [];
     if (typeof value === "object" && !Array.isArray(value)) return listSettings(value, `${path}.`);
     const [option = `--${toKebabCase(name.replace(/Ms$/, ""))}`, unit] = OPTIONS[path] ?? [];
-    return [
-      [
-        SETTING_NAMES.has(name.replace(/Ms$/, "")) ? option.replace("--", "--set ") : option,
-        formatOption(path, value, unit),
-      ],
-    ];
+    const isSetting = path === "fsync" || (path.startsWith("protocol.") && !DATABASE_FLAGS.has(option));
+    const given =
+      prefix === "protocol.settings." ? `--set ${name}` : isSetting ? option.replace(/^--(?!set )/, "--set ") : option;
+    return [[given, formatOption(path, value, unit)]];
   });
 
 function formatOption(path: string, value: unknown, unit: "s" | undefined): string {

@@ -5,7 +5,7 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster } from "../cluster/cluster.js";
+import { type ReferenceCluster, startReferenceCluster } from "../reference/cluster.js";
 import { toWords } from "../config/protocol-flags.js";
 import { parseClusterFlags } from "../config/flags.js";
 import { describeProtocol } from "../reference/database.js";
@@ -55,7 +55,7 @@ export interface RunScenarioOptions {
   readonly signal: AbortSignal;
   /** Timeout for an expected state, ms. Default 15000. */
   readonly timeoutMs?: number;
-  readonly onCluster: (cluster: Cluster) => void;
+  readonly onCluster: (cluster: ReferenceCluster) => void;
   readonly onPart: (part: Omit<PartResult, "steps">) => void;
   readonly onStep: (step: StepResult, number: number) => void;
 }
@@ -88,7 +88,7 @@ async function runPart(part: ScenarioPart, options: RunScenarioOptions): Promise
   if (!parsed.ok) throw new Error(`invalid cluster of a scenario: ${parsed.problems.join("; ")}`);
   const { nodes, protocol } = parsed.value;
   const dir = await mkdtemp(join(tmpdir(), "kvtest-scenario-"));
-  const cluster = await Cluster.start({ ...parsed.value, dir, portBase: null });
+  const cluster = await startReferenceCluster({ ...parsed.value, dir, portBase: null });
   options.onCluster(cluster);
   const title = describeProtocol(protocol, nodes.length).join("; ");
   const head = { text: part.text, nodes: `kvtest cluster start ${formatClusterFlags(part.cluster)}`, cluster: title };

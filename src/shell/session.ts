@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Json } from "../../checker/index.js";
-import { type RequestResult, type Channel, ReplicaConnection } from "../client/connection.js";
+import { type RequestResult, type Channel, ReplicaConnection } from "../reference/connection.js";
 import type { Request } from "../replica/protocol/wire.js";
 import { type ShellCommand, SHELL_COMMANDS } from "./command.js";
 import type { Control, ClusterStatus } from "./control.js";

@@ -9,9 +9,9 @@ import {
   type TimedFault,
   explainUnsupported,
 } from "../../nemesis/index.js";
-import { createDryRunSystem, findHardwareFaultProblem } from "../cluster/capabilities.js";
+import { createDryRunSystem, findHardwareFaultProblem } from "./capabilities.js";
 import { leadershipOf, modeOf } from "../config/modes.js";
-import { SimulatedCluster } from "../cluster/simulated-cluster.js";
+import { SimulatedCluster } from "../reference/simulated-cluster.js";
 import type { FaultSchedule } from "../config/config.js";
 import type { DatacenterConfig } from "../config/datacenters.js";
 import type { ParseResult, TestConfig } from "../config/flags.js";

@@ -5,8 +5,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Cluster } from "../../dist/src/cluster/cluster.js";
-import { RegisterClient } from "../../dist/src/client/register-client.js";
+import { startReferenceCluster } from "../../dist/src/reference/cluster.js";
+import { RegisterClient } from "../../dist/src/reference/register-client.js";
 import { parseRunFlags } from "../../dist/src/config/flags.js";
 import { timeLimit } from "../../dist/src/workload/bounds.js";
 import { ClientThreads, interpret } from "../../dist/src/run/interpreter.js";
@@ -120,7 +120,7 @@ const summary = (latencies, cpu) => {
 };
 
 const dir = mkdtempSync(join(tmpdir(), "kvtest-bench-"));
-const cluster = await Cluster.start({ nodes, protocol, fsync: true, seed: 1, dir, portBase: null });
+const cluster = await startReferenceCluster({ nodes, protocol, fsync: true, seed: 1, dir, portBase: null });
 try {
   console.log(
     "harness compared with a bare client loop: 5 nodes, quorum R=2 W=2, closed loop, medians of",

@@ -16,7 +16,7 @@ import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CLIENTS, openLinks } from "../../dist/nemesis/index.js";
-import { Cluster } from "../../dist/src/cluster/cluster.js";
+import { startReferenceCluster } from "../../dist/src/reference/cluster.js";
 import { parseClusterFlags } from "../../dist/src/config/flags.js";
 
 const [roundMs = 2_000, rounds = 5] = process.argv.slice(2).map(Number);
@@ -104,7 +104,7 @@ async function measureReferenceStore(flags, clientCounts) {
       ["linked", "links"],
     ])) {
       const dir = mkdtempSync(join(scratch, `${target}-`));
-      const cluster = await Cluster.start({
+      const cluster = await startReferenceCluster({
         nodes,
         protocol,
         fsync: true,

@@ -1,10 +1,10 @@
 import { afterEach, expect, test } from "vitest";
 import type { LeaderConfig } from "../../src/replica/protocol/wire.js";
-import { Cluster } from "../../src/cluster/cluster.js";
-import { ReplicaConnection } from "../../src/client/connection.js";
+import { type ReferenceCluster, startReferenceCluster } from "../../src/reference/cluster.js";
+import { ReplicaConnection } from "../../src/reference/connection.js";
 import { freshDir, listProcesses, until } from "../cli/kvtest.js";
 
-const clusters: Cluster[] = [];
+const clusters: ReferenceCluster[] = [];
 afterEach(async () => {
   await Promise.all(clusters.splice(0).map((cluster) => cluster.stop()));
 });
@@ -20,13 +20,13 @@ const protocol: LeaderConfig = {
   quorumTimeoutMs: 20_000,
 };
 
-async function start(dir: string, nodes = ["n1", "n2", "n3"]): Promise<Cluster> {
-  const cluster = await Cluster.start({ nodes, protocol, fsync: true, seed: 1, dir, portBase: null });
+async function start(dir: string, nodes = ["n1", "n2", "n3"]): Promise<ReferenceCluster> {
+  const cluster = await startReferenceCluster({ nodes, protocol, fsync: true, seed: 1, dir, portBase: null });
   clusters.push(cluster);
   return cluster;
 }
 
-async function ask(cluster: Cluster, node: string, request: Parameters<ReplicaConnection["request"]>[0]) {
+async function ask(cluster: ReferenceCluster, node: string, request: Parameters<ReplicaConnection["request"]>[0]) {
   const opened = await ReplicaConnection.open(cluster.addressOf(node), 20_000);
   if (opened.kind !== "open") throw new Error(opened.why);
   const answer = await opened.connection.request(request, 20_000);
@@ -83,7 +83,7 @@ test("when one node cannot start, all are stopped and the error names its log", 
   const dir = freshDir();
   const impossible = { ...protocol, writeQuorum: 99 };
   await expect(
-    Cluster.start({ nodes: ["n1", "n2"], protocol: impossible, fsync: true, seed: 1, dir, portBase: null }),
+    startReferenceCluster({ nodes: ["n1", "n2"], protocol: impossible, fsync: true, seed: 1, dir, portBase: null }),
   ).rejects.toThrow(/its log: .*\.log/);
   expect(listProcesses(dir)).toEqual([]);
 });

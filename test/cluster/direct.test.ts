@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { listSupportedFaults } from "../../nemesis/index.js";
-import { createDryRunSystem } from "../../src/cluster/capabilities.js";
-import { Cluster } from "../../src/cluster/cluster.js";
+import { createDryRunSystem } from "../../src/spec/capabilities.js";
+import { startReferenceCluster } from "../../src/reference/cluster.js";
 import { leaderConfig } from "../replica/protocol/single-node.js";
 import { repeatUntil, freshDir, isDecided, kvtest, listProcesses, kvtestHere } from "../cli/kvtest.js";
 
@@ -15,7 +15,7 @@ const protocol = leaderConfig({ quorumTimeoutMs: 20_000 });
 
 test("clients and peers connect directly, and no network faults are supported", async () => {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-direct-"));
-  const cluster = await Cluster.start({
+  const cluster = await startReferenceCluster({
     nodes,
     protocol,
     fsync: false,

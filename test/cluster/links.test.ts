@@ -6,8 +6,9 @@ import { join } from "node:path";
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { CLIENTS } from "../../nemesis/index.js";
-import { type Address, ReplicaConnection } from "../../src/client/connection.js";
-import { Cluster } from "../../src/cluster/cluster.js";
+import type { Address } from "../../src/core/endpoint.js";
+import { ReplicaConnection } from "../../src/reference/connection.js";
+import { startReferenceCluster } from "../../src/reference/cluster.js";
 import { leaderConfig } from "../replica/protocol/single-node.js";
 
 /** Sends a greeting over the connection or to the address. Returns "hello", or why there was no reply. */
@@ -23,7 +24,7 @@ async function greet(target: Address | Duplex): Promise<string> {
 test.runIf(process.platform === "linux")(
   "connections to a node over a Unix socket, over its port and from within this process use the same link",
   async () => {
-    const cluster = await Cluster.start({
+    const cluster = await startReferenceCluster({
       nodes: ["n1", "n2"],
       protocol: leaderConfig({ quorumTimeoutMs: 2000 }),
       fsync: false,

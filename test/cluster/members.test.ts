@@ -7,8 +7,9 @@ import { afterEach, expect, test } from "vitest";
 import { listSupportedFaults } from "../../nemesis/inject/capabilities.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { createInjector } from "../../nemesis/inject/injector.js";
-import { createDryRunSystem } from "../../src/cluster/capabilities.js";
+import { createDryRunSystem } from "../../src/spec/capabilities.js";
 import { Cluster } from "../../src/cluster/cluster.js";
+import { startReferenceCluster } from "../../src/reference/cluster.js";
 import type { Json, ProtocolConfig } from "../../src/replica/protocol/wire.js";
 import type { NodeSpec } from "../../src/client/database.js";
 import { until } from "../cli/kvtest.js";
@@ -25,7 +26,7 @@ afterEach(async () => {
 async function start(protocol: ProtocolConfig, count: number): Promise<Cluster> {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-members-"));
   const nodes = Array.from({ length: count }, (_, i) => `n${i + 1}`);
-  const cluster = await Cluster.start({ nodes, protocol, fsync: true, seed: 1, dir, portBase: null });
+  const cluster = await startReferenceCluster({ nodes, protocol, fsync: true, seed: 1, dir, portBase: null });
   started.push({ cluster, dir });
   return cluster;
 }

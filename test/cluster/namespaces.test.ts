@@ -11,8 +11,8 @@ import {
   readUndoJournal,
   explainNoNamespaces,
 } from "../../nemesis/index.js";
-import { createDryRunSystem } from "../../src/cluster/capabilities.js";
-import { Cluster } from "../../src/cluster/cluster.js";
+import { createDryRunSystem } from "../../src/spec/capabilities.js";
+import { startReferenceCluster } from "../../src/reference/cluster.js";
 import { leaderConfig } from "../replica/protocol/single-node.js";
 import { repeatUntil, freshDir, isDecided, kvtest, listProcesses, kvtestHere } from "../cli/kvtest.js";
 
@@ -29,7 +29,7 @@ test.runIf(can)(
   async () => {
     const dir = mkdtempSync(join(tmpdir(), "kvtest-spaces-"));
     const journal = await openUndoJournal(join(dir, "undo.jsonl"));
-    const cluster = await Cluster.start({
+    const cluster = await startReferenceCluster({
       nodes,
       protocol,
       fsync: false,

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { REAL_TIME } from "../../nemesis/index.js";
-import { ReplicaConnection } from "../../src/client/connection.js";
-import { LeaderRouter } from "../../src/client/leader-router.js";
+import { ReplicaConnection } from "../../src/reference/connection.js";
+import { LeaderRouter } from "../../src/reference/leader-router.js";
 import type { RealNode } from "./real-node.js";
 
 /** Minimum and maximum duration of the writes. They end when enough of them are acknowledged. */

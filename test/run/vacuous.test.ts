@@ -15,7 +15,7 @@ import { describeClients, REFERENCE_STORE } from "../../src/reference/database.j
 import { HistoryWriter } from "../../src/run/history-writer.js";
 import { createJudgeOptions } from "../../src/run/judge-options.js";
 import { runPhases } from "../../src/run/phases.js";
-import { SimulatedCluster } from "../../src/cluster/simulated-cluster.js";
+import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
 import { FAULTS, createNoOpSystem, nodes } from "../nemesis/no-op-system.js";
 import { SILENT_OBSERVER } from "../../src/run/observer.js";
 

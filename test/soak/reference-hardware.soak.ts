@@ -7,9 +7,9 @@ import type { DiskFailure } from "../../nemesis/faults/disk.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { type Injector, createInjector } from "../../nemesis/inject/injector.js";
 import type { InjectionResult } from "../../nemesis/system.js";
-import { Cluster } from "../../src/cluster/cluster.js";
+import { type ReferenceCluster, startReferenceCluster } from "../../src/reference/cluster.js";
 
-const started: { cluster: Cluster; dir: string }[] = [];
+const started: { cluster: ReferenceCluster; dir: string }[] = [];
 afterEach(async () => {
   for (const { cluster, dir } of started.splice(0)) {
     await cluster.stop();
@@ -18,9 +18,9 @@ afterEach(async () => {
 });
 
 /** Starts a single node, so that every write is one record of its log. */
-async function start(): Promise<{ cluster: Cluster; injector: Injector; log: string }> {
+async function start(): Promise<{ cluster: ReferenceCluster; injector: Injector; log: string }> {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-hardware-"));
-  const cluster = await Cluster.start({
+  const cluster = await startReferenceCluster({
     nodes: ["n1"],
     protocol: {
       mode: "leader",
@@ -40,16 +40,16 @@ async function start(): Promise<{ cluster: Cluster; injector: Injector; log: str
   return { cluster, injector: createInjector(cluster.system), log: join(dir, "data/n1/log") };
 }
 
-async function ask(cluster: Cluster, path: string, body?: object): Promise<{ ok?: boolean; value?: unknown }> {
+async function ask(cluster: ReferenceCluster, path: string, body?: object): Promise<{ ok?: boolean; value?: unknown }> {
   const port = cluster.nodes[0]!.ready!.httpPort;
   const options = body === undefined ? {} : { method: "POST", body: JSON.stringify(body) };
   const response = await fetch(`http://127.0.0.1:${port}${path}`, options);
   return (await response.json()) as { ok?: boolean; value?: unknown };
 }
 
-const write = (cluster: Cluster, value: number): Promise<{ ok?: boolean }> =>
+const write = (cluster: ReferenceCluster, value: number): Promise<{ ok?: boolean }> =>
   ask(cluster, "/write", { key: "k", value });
-const read = async (cluster: Cluster): Promise<unknown> => (await ask(cluster, "/read?key=k")).value;
+const read = async (cluster: ReferenceCluster): Promise<unknown> => (await ask(cluster, "/read?key=k")).value;
 
 async function inject(injector: Injector, fault: Fault): Promise<Extract<InjectionResult, { kind: "done" }>> {
   const injected = await injector.inject(fault);
@@ -69,13 +69,13 @@ async function undo(injected: Extract<InjectionResult, { kind: "done" }>): Promi
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Bounds of the clock offset of the node, ms: its clock was read between the request and the reply. */
-async function offset(cluster: Cluster): Promise<{ readonly least: number; readonly most: number }> {
+async function offset(cluster: ReferenceCluster): Promise<{ readonly least: number; readonly most: number }> {
   const sentMs = Date.now();
   const clockMs = Number((await ask(cluster, "/clock")).value);
   return { least: clockMs - Date.now(), most: clockMs - sentMs };
 }
 
-async function expectOffset(cluster: Cluster, wantedMs: number, slackMs: number): Promise<void> {
+async function expectOffset(cluster: ReferenceCluster, wantedMs: number, slackMs: number): Promise<void> {
   const { least, most } = await offset(cluster);
   expect(least).toBeLessThan(wantedMs + slackMs);
   expect(most).toBeGreaterThan(wantedMs - slackMs);

@@ -34,6 +34,12 @@ const ONLY: { readonly [part: string]: readonly string[] } = {
   "src/report/page": ["checker/base", "checker", "src/report"],
 };
 
+/** These work for any database, so they import none. */
+const GENERAL = ["src/core", "src/run", "src/cluster", "src/report"];
+const DATABASES = ["src/replica", "src/reference", "src/database", "src/adapter", "src/maelstrom"];
+const isOfDatabase = (path: string): boolean =>
+  DATABASES.some((part) => isIn(path, part)) || /^src\/config\/.*\b(modes?|mode-claims|protocol-flags)\.ts$/.test(path);
+
 /** Parts without Node and packages, which also run in browsers. */
 export const PURE: readonly string[] = ["checker/base", "checker", "src/workload", ...REPLICA_CORES];
 
@@ -85,6 +91,7 @@ function relative(from: string, name: string): string | null {
   if (to === "src/replica/main.ts") return "a separate program: spawned, never imported";
   if (from.startsWith("test/")) return null;
   if (to.startsWith("test/")) return "a test";
+  if (GENERAL.some((part) => isIn(from, part)) && isOfDatabase(to)) return "it belongs to one database";
   const [importer, imported] = [partOf(from), partOf(to)];
   if (importer === null) return from.startsWith("src/") ? "this part has no level" : null;
   if (imported === null)

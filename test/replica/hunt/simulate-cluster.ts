@@ -5,7 +5,7 @@
 
 import { type HistoryEvent, isOpEvent } from "../../../checker/index.js";
 import { draw } from "../../../checker/base/random.js";
-import type { SimulatedCluster } from "../../../src/cluster/simulated-cluster.js";
+import type { SimulatedCluster } from "../../../src/reference/simulated-cluster.js";
 import type { TestConfig } from "../../../src/config/flags.js";
 import { adaptWorkload } from "../../../src/config/workload-flags.js";
 import type { BugName } from "../../../src/replica/protocol/planted-bugs.js";

@@ -1,17 +1,22 @@
 /** Runs the reference store as the nodes of a cluster. */
 
 import { resolve } from "node:path";
-import { ReplicaConnection, type Address } from "../client/connection.js";
+import type { Address } from "../core/endpoint.js";
+import { type Dial, ReplicaConnection } from "./connection.js";
 import type { NodeConfig, ProtocolConfig } from "../replica/protocol/wire.js";
-import { createReferenceFaults } from "./reference-hardware.js";
+import { createReferenceFaults } from "../cluster/reference-hardware.js";
 import { leadershipOf, supportsPromotion, supportsMembershipChange } from "../config/modes.js";
-import { findFreePorts } from "./free-ports.js";
-import { createPlainHardware } from "./node-hardware.js";
-import type { Host } from "./local-host.js";
-import type { NodeProgram } from "./node-program.js";
-import { latestLeader, leaderTerm } from "../client/leadership.js";
+import { findFreePorts } from "../cluster/free-ports.js";
+import { createPlainHardware } from "../cluster/node-hardware.js";
+import type { Host } from "../cluster/local-host.js";
+import type { NodeProgram } from "../cluster/node-program.js";
+import { latestLeader, leaderTerm } from "./leadership.js";
+import { createAdminActions } from "./admin.js";
+import { createAdminClient } from "./admin-client.js";
+import { Cluster, type ClusterOptions, listHosts } from "../cluster/cluster.js";
+import { OWN_PORT_BASE } from "../cluster/network.js";
 
-export interface ReferenceOptions {
+interface ReferenceOptions {
   /** The run directory. The hardware faults of each node are written to its subdirectory `hardware/`. */
   readonly dir: string;
   readonly protocol: ProtocolConfig;
@@ -34,7 +39,25 @@ interface ReferenceProgramOptions extends Omit<ReferenceOptions, "dir"> {
   readonly hosts: readonly Host[];
 }
 
-export function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
+export type ReferenceCluster = Cluster & { readonly dial: Dial };
+
+/** Resolves when all nodes are ready. If one fails, stops all of them and throws. */
+export async function startReferenceCluster(options: ClusterOptions & ReferenceOptions): Promise<ReferenceCluster> {
+  const hosts = listHosts(options);
+  const hasOwnPorts = options.network === "namespaces" || options.network === "hosts";
+  const portBase = options.portBase ?? (hasOwnPorts ? OWN_PORT_BASE : null);
+  const program = createReferenceProgram({
+    ...options,
+    hosts,
+    portBase,
+    needsFixedPorts: options.network === "direct",
+  });
+  const cluster = await Cluster.launch(options, hosts, program);
+  const dial: Dial = (node, timeoutMs, from) => ReplicaConnection.over(cluster.connect(node, from), timeoutMs);
+  return Object.assign(cluster, { dial });
+}
+
+function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
   const { hosts, protocol, fsync, seed, bug, portBase, needsFixedPorts = false, nodes } = options;
   const leadership = leadershipOf(protocol);
   const startCounts = new Map<string, number>();
@@ -87,7 +110,11 @@ export function createReferenceProgram(options: ReferenceProgramOptions): NodePr
         : leadership === "elected"
           ? findElectedLeader
           : () => Promise.resolve(leadership.always),
-    adminSupport: { members: supportsMembershipChange(protocol, nodes.length), leader: supportsPromotion(protocol) },
+    administer: (listNodes) =>
+      createAdminActions(createAdminClient(listNodes), {
+        members: supportsMembershipChange(protocol, nodes.length),
+        leader: supportsPromotion(protocol),
+      }),
   };
 }
 

@@ -8,21 +8,9 @@
 
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
-import type { Address } from "../../nemesis/index.js";
+import type { Address } from "../core/endpoint.js";
 import type { NodeRequest, Reply, ReplyLine, Request } from "../replica/protocol/wire.js";
-import type { ErrorName } from "./outcome.js";
-
-export type { Address };
-
-/** How a client reaches one node. */
-export interface Endpoint extends Address {
-  readonly name: string;
-  /**
-   * Opens a stream to the node through the in-process end of the link, which is cheaper than a TCP connection to `host`
-   * and `port`. It emits "connect", or an error with a `code`, as a socket does.
-   */
-  readonly connect: () => Duplex;
-}
+import type { ErrorName } from "../client/outcome.js";
 
 /** A reply, or the reason why there is none. */
 export type RequestResult = Reply | { readonly ok: null; readonly error: ErrorName; readonly message: string };

@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { afterEach, expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
-import { ReplicaConnection } from "../../src/client/connection.js";
-import { TxnClient } from "../../src/client/txn-client.js";
+import { ReplicaConnection } from "../../src/reference/connection.js";
+import { TxnClient } from "../../src/reference/txn-client.js";
 import { microOpMapping } from "../../src/workload/micro-ops.js";
 
 const open: { close(): void }[] = [];

@@ -1,10 +1,7 @@
-/** Which node leads a cluster, according to the protocol or to the health replies of the nodes. */
+/** Which node leads a cluster, according to the health replies of the nodes. */
 
 import type { Json } from "../../checker/history/event.js";
 import { isObject } from "../../checker/base/json.js";
-
-/** No node leads, the nodes elect a leader, or always the same node leads (in sequencer mode the sequencer). */
-export type Leadership = "none" | "elected" | { readonly always: string };
 
 /** The term in which the node leads, from its health reply; null: it is not a leader. */
 export function leaderTerm(health: Json): number | null {

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { listSupportedFaults } from "../../nemesis/index.js";
-import { createDryRunSystem } from "../../src/cluster/capabilities.js";
-import { Cluster } from "../../src/cluster/cluster.js";
+import { createDryRunSystem } from "../../src/spec/capabilities.js";
+import { startReferenceCluster } from "../../src/reference/cluster.js";
 import { leaderConfig } from "../replica/protocol/single-node.js";
 
 const protocol = leaderConfig({ quorumTimeoutMs: 500 });
@@ -14,7 +14,7 @@ const NETWORK_OPERATIONS = ["cut", "heal", "delay", "bandwidth", "slowClose", "c
 test("the dry-run system supports the same faults as the started cluster", async () => {
   const nodes = ["n1", "n2"];
   const dir = mkdtempSync(join(tmpdir(), "kvtest-abilities-"));
-  const cluster = await Cluster.start({ nodes, protocol, fsync: false, seed: 1, dir, portBase: null });
+  const cluster = await startReferenceCluster({ nodes, protocol, fsync: false, seed: 1, dir, portBase: null });
   try {
     const [dryRun, started] = [createDryRunSystem(nodes, protocol), cluster.system];
     expect(listSupportedFaults(dryRun)).toEqual(listSupportedFaults(started));

@@ -1,11 +1,9 @@
 /** Sends administrative requests directly to the nodes, not through the links, which the nemesis may have cut. */
 
 import { REAL_TIME } from "../../nemesis/index.js";
-import { type Address, ReplicaConnection } from "../client/connection.js";
-import type { AdminClient } from "../client/admin.js";
-
-/** The name and listen address of a node whose process is running. */
-export type RunningNode = Address & { readonly name: string };
+import type { RunningNode } from "../cluster/node-program.js";
+import { ReplicaConnection } from "./connection.js";
+import type { AdminClient } from "./admin.js";
 
 const CONNECT_TIMEOUT_MS = 1_000;
 

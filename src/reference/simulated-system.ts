@@ -8,8 +8,9 @@ import {
   type Target,
   type Time,
 } from "../../nemesis/index.js";
-import { latestLeader, leaderTerm, type Leadership } from "../client/leadership.js";
-import { type AdminClient, createAdminActions } from "../client/admin.js";
+import { latestLeader, leaderTerm } from "./leadership.js";
+import type { Leadership } from "../config/mode.js";
+import { type AdminClient, createAdminActions } from "./admin.js";
 import type { Reply } from "../replica/protocol/wire.js";
 import type { Simulation } from "../replica/protocol/simulate.js";
 

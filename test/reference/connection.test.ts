@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { afterEach, expect, test } from "vitest";
-import { ReplicaConnection } from "../../src/client/connection.js";
+import { ReplicaConnection } from "../../src/reference/connection.js";
 
 const servers: Server[] = [];
 const sockets: Socket[] = [];

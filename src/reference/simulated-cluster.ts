@@ -8,7 +8,7 @@
 
 import { setImmediate as turn } from "node:timers/promises";
 import { CLIENTS, type LinkName, sampleDelayMs, type System, type Time } from "../../nemesis/index.js";
-import type { RequestResult, Channel, Dial } from "../client/connection.js";
+import type { RequestResult, Channel, Dial } from "./connection.js";
 import { type DatacenterConfig, distanceBetween } from "../config/datacenters.js";
 import { leadershipOf, supportsPromotion, supportsMembershipChange } from "../config/modes.js";
 import type { TestCluster } from "../client/test-cluster.js";
