@@ -1,9 +1,9 @@
 /**
- * Finds out whether a violation may be a mistake of the client that recorded the history. It looks for the most
- * frequent mistakes, and names the operations that show them:
- * - A timeout was reported as a failure, although the operation took effect.
- * - The client library retried a write, so that it took effect twice.
- * - The times come from the clocks of several machines, so that a value was read before its write began.
+ * Finds out whether a violation may be a mistake of the client that recorded the history. A mistake is named only if the
+ * history shows signs of it, and the violation disappears with it:
+ * - A timeout was reported as a failure: its error says so, or its value was read and nobody else wrote it.
+ * - The client library retried a write: its value was read, replaced, and read again while it was in progress.
+ * - The times come from several clocks: a value was read before another client began to write it.
  *
  * It runs for invalid verdicts only, and its cost is proportional to the size of the history.
  */
@@ -17,8 +17,6 @@ import { transactionsOf } from "./history/transactions.js";
 import { NULL } from "./history/values.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
 import type { Suspicion, Verdict } from "./verdict.js";
-import { canonical } from "./history/canonical.js";
-import { ZEROS } from "./history/initial.js";
 import { isArray } from "./base/json.js";
 import { minimize } from "./base/minimize.js";
 
@@ -27,6 +25,7 @@ const CHECKED_MAX = 2_000_000;
 const CHECKS_MAX = 100;
 const NAMED_MAX = 3;
 const LISTED_MAX = 100;
+const ERROR_MAX = 60;
 
 /** `isValid` repeats the check for a changed history. Returns null if nothing points to the client. */
 export function suspectClient(
@@ -34,31 +33,60 @@ export function suspectClient(
   verdict: Verdict<unknown>,
   isValid: (other: History) => boolean,
 ): Suspicion | null {
-  return failuresThatTookEffect(history, isValid) ?? doubledWrites(history, verdict, isValid) ?? earlyReads(history);
+  const failures = failuresThatTookEffect(history, isValid);
+  // kvtest has one clock, and sends each operation once.
+  if (failures !== null || (history.run?.length ?? 0) > 0) return failures;
+  return doubledWrites(history, verdict, isValid) ?? earlyReads(history, isValid);
 }
 
+/** Errors that leave open whether the operation happened. */
+const UNCERTAIN = /time[sd]?[ _-]?out|deadline|no answer|reset|broken pipe|closed|hang up|\beof\b|indetermin|unknown/i;
+/** Errors with which a database refuses an operation. */
+const REFUSED = /mismatch|precondition|conflict|abort|serializ|deadlock|roll(?:ed)?[ _-]?back|refused|unreachable/i;
+
 function failuresThatTookEffect(history: History, isValid: (other: History) => boolean): Suspicion | null {
-  const { count, type, f, names, errors } = columnsOf(history);
-  const failed: number[] = [];
+  const columns = columnsOf(history);
+  const { count, type, f, names, errors } = columns;
+  const [uncertain, others]: [number[], number[]] = [[], []];
   for (let row = 0; row < count; row++) {
-    const name = names[f[row]!];
-    // A cas or acquire that fails without an error was refused, which is no timeout.
-    const isRefused = (name === "cas" || name === "acquire") && !errors.has(row);
-    if (type[row] === FAIL && name !== "read" && !isRefused) failed.push(row);
+    const [name, error] = [names[f[row]!], errors.get(row) ?? ""];
+    if (type[row] !== FAIL || name === "read" || REFUSED.test(error)) continue;
+    if (UNCERTAIN.test(error)) uncertain.push(row);
+    // These two fail whenever their condition is false.
+    else if (name !== "cas" && name !== "acquire") others.push(row);
   }
-  if (failed.length === 0) return null;
+  if (uncertain.length + others.length === 0) return null;
   const isEnough = (rows: readonly number[]): boolean => isValid(withUnknownOutcome(history, rows));
-  const seen = observedAmong(history, failed);
-  // Failed operations whose values were never read matter only for objects such as locks and counters, and for
-  // registers with repeated values.
-  const rows = [seen, failed].find((some) => some.length > 0 && isEnough(some));
+  const proven = observedAmong(history, withOwnValues(history, others));
+  // Failed operations whose values were never read matter only for objects such as locks and counters.
+  const rows = [observedAmong(history, uncertain), uncertain]
+    .map((some) => [...some, ...proven].sort((a, b) => a - b))
+    .find((some) => some.length > 0 && isEnough(some));
   if (rows === undefined) return null;
   const needed = withoutSuperfluous(rows, isEnough, Math.min(CHECKS_MAX, CHECKED_MAX / count));
-  const operations = needed.map((row) => columnsOf(history).operation(row));
+  const operations = needed.map((row) => columns.operation(row));
+  const error = operations[0]?.error ?? null;
+  const question =
+    error === null || UNCERTAIN.test(error)
+      ? "does the client report timeouts as failures?"
+      : `does ${JSON.stringify(error.slice(0, ERROR_MAX))} really mean that nothing happened?`;
   return {
-    because: `the violation disappears if ${describeAll(operations, "reported as failed took effect")}: does the client report timeouts as failures?`,
+    because: `the violation disappears if ${describeAll(operations, "reported as failed took effect")}: ${question}`,
     operations: invocationsOf(operations),
   };
+}
+
+/** Those failed operations whose value no other outcome wrote to their key. */
+function withOwnValues(history: History, failed: readonly number[]): readonly number[] {
+  const { count, type, key, value, values } = columnsOf(history);
+  if (failed.length === 0 || transactionsOf(history) !== null) return failed;
+  const written = new Set<string>();
+  for (let row = 0; row < count; row++) {
+    if (type[row] === FAIL) continue;
+    written.add(`${key[row]} ${value[row]}`);
+    if (values.lengthOf(value[row]!) === 2) written.add(`${key[row]} ${values.member(value[row]!, 1)}`);
+  }
+  return failed.filter((row) => !written.has(`${key[row]} ${value[row]}`));
 }
 
 /** Removes rows as long as the rest still explains the violation. */
@@ -153,39 +181,39 @@ function doubledWrites(
   };
 }
 
-/** Operations that returned a value and completed before its write began. */
-function earlyReads(history: History): Suspicion | null {
-  const early = transactionsOf(history) === null ? earlyRegisterReads(history) : earlyTransactions(history);
-  if (early.length === 0) return null;
-  const operations = early.map((row) => columnsOf(history).operation(row));
-  const isUnset = columnsOf(history).initial.size === 0 && (history.run?.length ?? 0) === 0;
-  const text = canonical(operations[0]!.result);
-  const mayBeInitial = isUnset && ZEROS.has(text) && operations.every(({ result }) => canonical(result) === text);
-  const initial = mayBeInitial ? `is that the initial value (--initial ${text === "0" ? text : `'${text}'`}), or ` : "";
+/** Operations that returned a value and completed before another client began to write it. */
+function earlyReads(history: History, isValid: (other: History) => boolean): Suspicion | null {
+  const rows = transactionsOf(history) === null ? earlyRegisterReads(history) : earlyTransactions(history);
+  const operations = rows.map((row) => columnsOf(history).operation(row));
+  // In a history without times, all events have the time 0.
+  const hasTimes = rows.length > 0 && history.operations.some(({ invokedTime }) => invokedTime !== 0);
+  if (!hasTimes || !isValid(withUnknownOutcome(history, rows))) return null;
   return {
-    because: `${describeAll(operations, "returned a value before its write began")}: ${initial}do the times come from the clocks of several machines?`,
+    because: `${describeAll(operations, "returned a value before its write began")}: do the times come from the clocks of several machines?`,
     operations: invocationsOf(operations),
   };
 }
 
 function earlyRegisterReads(history: History): readonly number[] {
-  const { count, names, f, key, keys, type, value, result, values, invoked, completed, initial } = columnsOf(history);
+  const { count, names, f, key, keys, type, value, result, values, invoked, completed, initial, process } =
+    columnsOf(history);
   const [read, write, cas] = ["read", "write", "cas"].map((name) => names.indexOf(name));
-  /** For each key and value, the first invocation that writes it. Operations are in order of invocation. */
+  /** For each key and value, the first operation that writes it. Operations are in order of invocation. */
   const begun = new Map<string, number>();
   // Initial values were there before all operations. Operations without a key have the number -1.
   for (const [i, name] of [null, ...keys].entries())
-    begun.set(`${i - 1} ${values.code(initial.get(name) ?? null)}`, Number.NEGATIVE_INFINITY);
+    begun.set(`${i - 1} ${values.code(initial.get(name) ?? null)}`, -1);
   for (let row = 0; row < count; row++) {
     if (f[row] !== write && f[row] !== cas) continue;
     const isPair = f[row] === cas && values.lengthOf(value[row]!) === 2;
     const written = `${key[row]} ${isPair ? values.member(value[row]!, 1) : value[row]}`;
-    if (!begun.has(written)) begun.set(written, invoked[row]!);
+    if (!begun.has(written)) begun.set(written, row);
   }
   const early: number[] = [];
   for (let row = 0; row < count; row++) {
     if (f[row] !== read || type[row] !== OK) continue;
-    if ((begun.get(`${key[row]} ${result[row]}`) ?? -1) > completed[row]!) early.push(row);
+    const writer = begun.get(`${key[row]} ${result[row]}`) ?? -1;
+    if (writer !== -1 && invoked[writer]! > completed[row]! && process[writer] !== process[row]) early.push(row);
   }
   return early;
 }
@@ -195,9 +223,9 @@ function earlyTransactions(history: History): readonly number[] {
   const transactions = transactionsOf(history);
   if (transactions === null || transaction === null) return [];
   const { txns, txnType, txnInvoked, txnCompleted, mopStart, mopCount, mopKind, mopTarget, mopLength } = transactions;
+  const { txnProcess } = transactions;
   const begun = new Int32Array(transactions.elements).fill(-1);
-  for (let t = txns - 1; t >= 0; t--)
-    for (const element of writtenElements(transactions, t)) begun[element] = txnInvoked[t]!;
+  for (let t = txns - 1; t >= 0; t--) for (const element of writtenElements(transactions, t)) begun[element] = t;
   const isEarly = (t: number): boolean => {
     if (t === -1 || txnType[t] !== txn.OK) return false;
     for (let mop = mopStart[t]!; mop < mopStart[t]! + mopCount[t]!; mop++) {
@@ -205,7 +233,8 @@ function earlyTransactions(history: History): readonly number[] {
       if (mopKind[mop] !== txn.READ || target < 0) continue;
       const element =
         transactions.workload === "rw-register" ? target : transactions.lists[target]![mopLength[mop]! - 1]!;
-      if (begun[element]! > txnCompleted[t]!) return true;
+      const writer = begun[element] ?? -1;
+      if (writer !== -1 && txnInvoked[writer]! > txnCompleted[t]! && txnProcess[writer] !== txnProcess[t]) return true;
     }
     return false;
   };

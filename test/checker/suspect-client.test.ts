@@ -4,14 +4,20 @@ import { withInitial } from "../../checker/history/initial.js";
 import { readHistory } from "../../checker/history/reader.js";
 import { judgeHistory, type JudgeOptions } from "../../checker/judge.js";
 
-/** `0 invoke write 1`: process, type, f, value as JSON. */
-function findSuspicion(lines: string, options: Partial<JudgeOptions> = {}, initial: Json = null) {
+/** `0 fail write 1 # timeout`: process, type, f, value as JSON, and the error. Events are a millisecond apart. */
+function findSuspicion(
+  lines: string,
+  { hasTimes = true, ...options }: Partial<JudgeOptions> & { readonly hasTimes?: boolean } = {},
+  initial: Json = null,
+) {
   const events = lines
     .trim()
     .split("\n")
-    .map((line) => {
-      const [process, type, f, ...value] = line.trim().split(" ");
-      return { process: Number(process), type, f, value: JSON.parse(value.join(" ") || "null") as unknown };
+    .map((line, i) => {
+      const [event = "", error] = line.trim().split(" # ");
+      const [process, type, f, ...words] = event.split(" ");
+      const value = JSON.parse(words.join(" ") || "null") as unknown;
+      return { process: Number(process), type, f, value, error, time: hasTimes ? i * 1e6 : undefined };
     });
   const read = readHistory(events.map((event) => JSON.stringify(event)).join("\n"));
   if (!read.ok) throw new Error(JSON.stringify(read.problems));
@@ -56,9 +62,9 @@ test("only the failed operations that explain the violation are named, even if v
     0 invoke write 2
     0 ok write 2
     1 invoke write 1
-    1 fail write 1
+    1 fail write 1 # timeout
     2 invoke write 2
-    2 fail write 2
+    2 fail write 2 # timeout
     3 invoke read
     3 ok read 1`);
   expect(suspicion?.operations).toEqual([4]);
@@ -69,7 +75,7 @@ test("a release that was reported as failed but freed the lock is named", () => 
     0 invoke acquire
     0 ok acquire
     0 invoke release
-    0 fail release
+    0 fail release # context deadline exceeded
     1 invoke acquire
     1 ok acquire`);
   expect([status, suspicion?.because]).toEqual([
@@ -144,18 +150,27 @@ test("stale reads and phantom values are not attributed to the client", () => {
   expect(findSuspicion("0 invoke read\n0 ok read 7")).toEqual(["invalid", null]);
 });
 
-test("an initial value can be read before it is written", () => {
-  const history = `
-    1 invoke read
-    1 ok read 7
-    0 invoke write 2
-    0 ok write 2
-    1 invoke read
-    1 ok read 7
-    0 invoke write 7
-    0 ok write 7`;
-  expect(findSuspicion(history)[1]?.because).toContain("returned a value before its write began");
-  expect(findSuspicion(history, {}, 7)).toEqual(["invalid", null]);
+test("clocks are not suspected without times, within one client, or if the violation would remain", () => {
+  const early = (reader: number) => `${reader} invoke read\n${reader} ok read 1\n0 invoke write 1\n0 ok write 1`;
+  expect(findSuspicion(early(1), { hasTimes: false })).toEqual(["invalid", null]);
+  expect(findSuspicion(early(0))).toEqual(["invalid", null]);
+  expect(findSuspicion(`${early(1)}\n2 invoke read\n2 ok read 9`)).toEqual(["invalid", null]);
+});
+
+test("an ordinary failure is no timeout", () => {
+  const written = "0 invoke write 1\n0 ok write 1\n0 invoke write 2\n0 ok write 2";
+  for (const failed of [
+    "2 invoke cas [2,1]\n2 fail cas [2,1]",
+    "2 invoke cas [2,1]\n2 fail cas [2,1] # mismatch: the value is 3",
+    "2 invoke write 1\n2 fail write 1",
+    "2 invoke write 1\n2 fail write 1 # connection refused",
+  ])
+    expect(findSuspicion(`${written}\n${failed}\n1 invoke read\n1 ok read 1`), failed).toEqual(["invalid", null]);
+});
+
+test("an error is questioned if the value of its write was read", () => {
+  const [, suspicion] = findSuspicion("0 invoke write 1\n0 fail write 1 # status 503\n1 invoke read\n1 ok read 1");
+  expect(suspicion?.because).toContain('does "status 503" really mean that nothing happened?');
 });
 
 test("a valid history gives no suspicion", () => {
