@@ -202,7 +202,12 @@ const describeCounts = (
     began === 0
       ? "no fault was planned"
       : `${formatCount(began, "fault")}, ${effective} effective, ${idle === 0 ? "" : `${idle} without effect, `}${formatCount(overlapped, "operation")} during faults`;
-  return `${formatCount(okReads, "ok read")}, ${formatCount(okWrites, "ok write")}${both === 0 ? "" : ` (${formatCount(both, "operation")} counted as both)`}; ${faults}.`;
+  const operations = [
+    ...(okReads > both ? [formatCount(okReads - both, "ok read")] : []),
+    ...(okWrites > both ? [formatCount(okWrites - both, "ok write")] : []),
+    ...(both > 0 ? [formatCount(both, "ok read-write operation")] : []),
+  ];
+  return `${operations.join(", ")}; ${faults}.`;
 };
 
 /** In event indexes, so that overlaps follow from the order of events and not from the clock. */

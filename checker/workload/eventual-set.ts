@@ -5,7 +5,7 @@ import type { Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
 import type { Verdict } from "../verdict.js";
-import { collectWitness, formatSample } from "./evidence.js";
+import { collectWitness, formatSample, SAMPLES_MAX } from "./evidence.js";
 import { checkSetFull, type SetFullDetails } from "./set-full.js";
 import { formatCount } from "../base/text.js";
 import { isArray } from "../base/json.js";
@@ -29,12 +29,17 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
   const adds = history.operations.filter(({ f }) => f === "add" || f === "broadcast");
   const reads = history.operations.filter(({ f, type }) => f === "read" && type === "ok");
   const known = collectKnownElements(adds, reads);
-  const incomplete = findFinalReads(history, adds, reads)
+  const finalReads = findFinalReads(history, adds, reads);
+  // An element that some node still has is not lost, whichever node was read last.
+  const kept = new Set(finalReads.flatMap((read) => elementsOf(read).map(canonical)));
+  const gone = [...known].filter(([name]) => !kept.has(name)).map(([, value]) => value);
+  const incomplete = finalReads
     .map((op) => ({ op, missing: findMissing(op, known) }))
     .filter(({ missing }) => missing.length > 0);
   const byNode = new Map(incomplete.map(({ op, missing }) => [op.node ?? `process ${op.process}`, missing]));
   const details: EventualSetDetails = {
     ...full.details,
+    ...(finalReads.length === 0 ? {} : { lostCount: gone.length, lost: gone.slice(0, SAMPLES_MAX) }),
     missing: Object.fromEntries([...byNode].map(([node, missing]) => [node, missing.length])),
   };
   if (incomplete.length === 0) return { ...full, checker, details };

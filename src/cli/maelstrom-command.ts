@@ -249,7 +249,9 @@ class ProblemPrinter {
 function findPropagation({ verdict }: RunResult): Measurements["propagationMs"] {
   const found = verdict.verdicts.find(({ checker }) => checker === "eventual-set");
   // Created by `checkEventualSet` in this run. Elements that never arrived have no such time.
-  const latencies = found?.status === "valid" ? (found.details as EventualSetDetails).stableLatenciesMs : null;
+  const details =
+    found?.status === "valid" && verdict.status === "valid" ? (found.details as EventualSetDetails) : null;
+  const latencies = details?.stableLatenciesMs ?? null;
   return latencies === null ? null : { median: latencies[1], max: latencies[4] };
 }
 

@@ -25,7 +25,8 @@ export function formatSummary(verdict: RunVerdict, violations: readonly Illustra
   const { title, cause, picture } = describeOutcome(verdict, violations, columns);
   // Keys and values come from the database, and may contain control characters.
   const lines = cause === "" ? [] : wrapSentences(escapeInvisible(cause), columns, LINES_MAX - picture.length);
-  const strongest = describeStrongest(verdicts);
+  // A test that proves nothing does not show what the database provides.
+  const strongest = status === "unknown" ? null : describeStrongest(verdicts);
   const violated = verdicts.filter((each) => each.status === "invalid" && !verdict.claims.includes(each.checker));
   return [
     `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(title)}`,

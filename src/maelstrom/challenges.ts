@@ -5,7 +5,7 @@ import type { MaelstromTest } from "./options.js";
 export interface Measurements {
   /** Messages between nodes and services per client operation, during the main phase. */
   readonly messagesPerOperation: number;
-  /** Time from the acknowledgement of an element until no read misses it, ms; null: not a set workload. */
+  /** Time from the acknowledgement of an element until no read misses it, ms; null: not a set workload, or not every element arrived. */
   readonly propagationMs: { readonly median: number; readonly max: number } | null;
 }
 
@@ -30,10 +30,11 @@ export const describeMissed = (
   target: ChallengeTarget,
   { messagesPerOperation, propagationMs }: Measurements,
 ): readonly string[] => {
+  if (propagationMs === null) return ["not every message reached every node"];
   const values: readonly (readonly [name: string, value: number, limit: number])[] = [
     ["messages per operation", messagesPerOperation, target.messagesPerOperation],
-    ["ms median", propagationMs?.median ?? 0, target.medianMs],
-    ["ms maximum", propagationMs?.max ?? 0, target.maxMs],
+    ["ms median", propagationMs.median, target.medianMs],
+    ["ms maximum", propagationMs.max, target.maxMs],
   ];
   return values
     .filter(([, value, limit]) => value >= limit)
