@@ -119,7 +119,7 @@ function lostUpdate({ history, positions, sources }: RegisterPart): Reason | nul
 }
 
 /** A read of a new value, followed by a read of an older one. */
-function newThenOld({ history, positions }: RegisterPart): Reason | null {
+function newThenOld({ history, positions, sources }: RegisterPart): Reason | null {
   const { from, to, operations, start, end } = history;
   const seeing = positions.filter((i) => from[i] !== NONE);
   const [i, j] = [...seeing].sort((a, b) => end[a]! - end[b]!);
@@ -127,10 +127,14 @@ function newThenOld({ history, positions }: RegisterPart): Reason | null {
   if (seeing.length !== 2 || i === undefined || j === undefined || first === undefined || second === undefined)
     return null;
   if (to[i] !== NONE || to[j] !== NONE || from[i] === from[j] || end[i]! > start[j]!) return null;
-  return {
-    pattern: "new-old inversion",
-    because: `${sentenceOf(first)}, and afterwards ${sentenceOf(second)}, an older value`,
-  };
+  const writesOf = (read: number): readonly number[] => positions.filter((at) => sources.settersOf(read).includes(at));
+  const both = `${sentenceOf(first)}, and afterwards ${sentenceOf(second)}`;
+  if (writesOf(j).every((old) => writesOf(i).every((at) => end[old]! < start[at]!)))
+    return { pattern: "new-old inversion", because: `${both}, an older value` };
+  // The writes overlap, so neither value is the older one.
+  if (!writesOf(j).every((at) => end[at]! < start[i]!)) return null;
+  const because = `${both}, although the write of ${formatShort(second.result)} had completed before both reads`;
+  return { pattern: "conflicting reads", because };
 }
 
 function noOrder({ history, positions, part, until }: RegisterPart): Reason {

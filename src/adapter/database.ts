@@ -31,6 +31,7 @@ export function createExternalDatabase(chosen: ChosenDatabase, cwd: string): Dat
       const source = image === null ? {} : { image: image.name, imageId: image.id };
       return { test: { network: DEFAULT_EXTERNAL_NETWORK, ...test, protocol: { ...protocol, ...source } }, info };
     },
+    usesKeyPrefix: true,
     removeKeys: (prefix) => removeOwnKeys(chosen.definition, prefix),
     async start(context) {
       const { definition } = await findPrograms();

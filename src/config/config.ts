@@ -60,6 +60,8 @@ export interface DatabaseInfo {
   readonly logs: "failures" | "end" | "none";
   /** Whether its client is part of kvtest, and so not suspected of reporting wrong outcomes. */
   readonly hasOwnClient: boolean;
+  /** Precedes every key of the history in the database. Absent: nothing does. */
+  readonly keyPrefix?: string;
   /** Settings that permit violations of linearizability. Absent: none are known. */
   readonly weakSettings?: readonly { readonly option: string; readonly reason: string }[];
   /** Whether a node answers reads from its own state. Absent: not known. */

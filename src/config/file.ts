@@ -207,6 +207,7 @@ const runConfig = z
         settings: z.array(text).readonly(),
         logs: z.enum(["failures", "end", "none"]),
         hasOwnClient: z.boolean(),
+        keyPrefix: z.string().exactOptional(),
         weakSettings: z
           .array(z.strictObject({ option: text, reason: text }))
           .readonly()

@@ -7,11 +7,11 @@
  */
 
 const CYCLES: { readonly [base: string]: string } = {
-  G0: "Dirty write: a cycle of transactions that overwrote each other's writes.",
-  G1c: "Circular information flow: a cycle of transactions that each read or overwrote what the one before wrote.",
-  "G-single": "Read skew: a transaction missed a write of another transaction that came before it.",
-  "G-nonadjacent": "Long fork: transactions saw the same writes in different orders.",
-  G2: "Write skew: transactions missed each other's writes.",
+  G0: "A cycle of transactions that overwrote each other's writes.",
+  G1c: "A cycle of transactions that each read or overwrote what the one before wrote.",
+  "G-single": "A transaction missed a write of another transaction that came before it.",
+  "G-nonadjacent": "A cycle in which several transactions missed a write, but no two in a row.",
+  G2: "A cycle in which two transactions in a row missed a write of the next.",
 };
 
 const OTHERS: { readonly [type: string]: string } = {
@@ -43,7 +43,5 @@ export const explainAnomalyName = (type: string): string | null => {
   const cycle = CYCLES[base];
   if (cycle === undefined) return null;
   const predicate = base === "G0" || base === "G1c" || item !== "" ? "" : " The cycle includes a predicate.";
-  // With a real-time or process order, the more common name for a read skew is stale read.
-  const plain = base === "G-single" && order !== "" ? cycle.replace("Read skew", "Stale read") : cycle;
-  return `${plain}${predicate}${ORDERS[order] ?? ""}`;
+  return `${cycle}${predicate}${ORDERS[order] ?? ""}`;
 };

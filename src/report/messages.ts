@@ -132,27 +132,33 @@ export interface SoughtDelivery {
   readonly operation: number;
   readonly key: string;
   readonly value: Json;
-  /** The node that should have received it. */
+  /** The node that acknowledged the write, and the one that should have received it by `before` (ns). */
+  readonly from: string;
   readonly to: string;
+  readonly before: number;
   /** Whether no other operation can have caused a message with the same content before this time (ns). */
   readonly isUnique: (until: number) => boolean;
 }
 
 /**
  * Finds the message by which the node that accepted a write forwarded it to another node. Returns null if it is
- * ambiguous.
+ * ambiguous, or if any message brought the write in time.
  */
 export const findDelivery = (messages: readonly RecordedMessage[], sought: SoughtDelivery): RecordedMessage | null => {
-  const request = messages.find(({ operation, from }) => operation === sought.operation && from === CLIENTS);
+  const request = messages.find(
+    ({ operation, from, to }) => operation === sought.operation && from === CLIENTS && to === sought.from,
+  );
   if (request === undefined) return null;
   const carries = (text: string): boolean => {
     const message = objectIn(text);
     if (message === null) return false;
     return anyWithin(message, (each) => each["key"] === sought.key && same(valueIn(each), sought.value));
   };
-  const found = messages.find(
-    ({ from, to, sent, text }) => from === request.to && to === sought.to && sent >= request.sent && carries(text),
+  const all = messages.filter(
+    ({ from, to, sent, text }) => from !== CLIENTS && to === sought.to && sent >= request.sent && carries(text),
   );
+  if (all.some(({ arrived }) => arrived !== null && arrived <= sought.before)) return null;
+  const found = all.find(({ from }) => from === sought.from);
   return found !== undefined && sought.isUnique(found.sent) ? found : null;
 };
 
@@ -216,7 +222,7 @@ export const labelMessage = (
 ): string => {
   const message = objectIn(text);
   if (message === null)
-    return truncate(/^\{"(?:is|op)":"([\w-]{1,20})"/.exec(text)?.[1] ?? `${bytes} bytes`, LABEL_MAX);
+    return truncate(/^\{"(?:kind|op)":"([\w-]{1,20})"/.exec(text)?.[1] ?? `${bytes} bytes`, LABEL_MAX);
   const { op, ok, error, kind } = message;
   if (typeof op === "string" && "id" in message) return truncate(`${op}${formatCarriedValue(message, key)}`, LABEL_MAX);
   // The reply to a write is null.

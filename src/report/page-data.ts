@@ -10,6 +10,7 @@ import { formatCount } from "../../checker/base/text.js";
 import { collectFaults, endOfHistory, type RecordedFault, tookEffect } from "./chart/spans.js";
 import { definitionOf } from "../workload/workload.js";
 import { describeNemesis, describeStore, describeWorkload, describeWorkloadName } from "./describe.js";
+import { cutLinks, listNodes } from "./causes.js";
 import { describeRecordedFault } from "./fault-text.js";
 import { type CheckerDetails, readCheckerDetails } from "./findings.js";
 import { packOperations, type PackedOperations } from "./packed.js";
@@ -21,7 +22,6 @@ import { buildLatencyPlot } from "./latency-plot.js";
 import type { ReportInput } from "./report-input.js";
 import {
   countFaults,
-  cutLinks,
   describeViolations,
   type IllustratedViolation,
   levelName,
@@ -106,6 +106,9 @@ const describeSetup = (config: RunConfig): Payload["setup"] => [
   ["Store", describeStore(config)],
   ["Nodes", formatList(config.nodes)],
   ["Workload", describeWorkload(config)],
+  ...(config.database.keyPrefix === undefined
+    ? []
+    : [["Keys", `begin with ${config.database.keyPrefix} in the database and its logs`] as const]),
   [
     "Clients",
     `${formatNumber(config.concurrency)}${config.rate === null ? "" : `, ${formatNumber(config.rate)} operations/s`}`,
@@ -156,7 +159,7 @@ const describeFaultOnPage = (fault: RecordedFault, { nodes, end, operations }: F
   const { id, kind, begin, done, evidence } = fault;
   const until = fault.end?.time ?? end;
   const links = new Set(cutLinks(fault).map(({ from, to }) => [from, to].sort().join("\n")));
-  const affected = new Set(namesIn(done));
+  const affected = new Set(listNodes(fault));
   const proof =
     evidence !== null && typeof evidence === "object" && "evidence" in evidence ? evidence["evidence"] : null;
   return {
@@ -173,13 +176,6 @@ const describeFaultOnPage = (fault: RecordedFault, { nodes, end, operations }: F
       (op) => op.invokedTime <= until && (op.completedTime ?? Number.POSITIVE_INFINITY) >= begin.time,
     ).length,
   };
-};
-
-/** The nodes that the record of a fault lists. */
-const namesIn = (record: RecordedFault["done"]): readonly string[] => {
-  if (record === null || typeof record !== "object" || !("nodes" in record)) return [];
-  const names = record["nodes"];
-  return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
 };
 
 /* Checks */
@@ -219,12 +215,13 @@ const describeCheck = (
         : status === "invalid"
           ? "violated"
           : "holds";
-  const effective = faults.filter(({ isEffective }) => isEffective !== false).length;
+  const effective = faults.filter(({ isEffective }) => isEffective === true).length;
+  const isEffectKnown = faults.some(({ isEffective }) => isEffective !== null);
   return {
-    name: checker === "not-vacuous" && faults.length === 0 ? "Operations succeeded" : name,
+    name: checker === "not-vacuous" && !isEffectKnown ? "Operations succeeded" : name,
     status,
     isRequired: claims.includes(checker),
-    result: checker === "not-vacuous" && faults.length > 0 ? `${effective} of ${faults.length}` : result,
+    result: checker === "not-vacuous" && isEffectKnown ? `${effective} of ${faults.length}` : result,
     because: capitalize(truncate(because, 1500)),
   };
 };

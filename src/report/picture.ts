@@ -103,7 +103,6 @@ const drawPath = (
   const strip = (from: number, to: number, y: number, words: string, kind = ""): Html =>
     html`<rect x="${px(from)}" y="${y}" width="${px(to - from - 1)}" height="20" class="strip ${kind}"/>${text(from + 7, y + 14.5, fit(words, to - from - 8), kind === "" ? "" : "red")}`;
   const [top, writer, reader, bottom] = [19, 62, 116, 160];
-  const received = source === null ? left : x0 + bars - 8;
   const middle = (writer + 20 + reader) / 2;
   const cut = fault === undefined ? 0 : cutStart(fault, { source, write, left, x0, x1, bars });
   const held = confirmed - 8;
@@ -128,13 +127,13 @@ const drawPath = (
       fault === undefined
         ? EMPTY_HTML
         : html`<g data-fault="${fault.id}"><rect x="${px(cut)}" y="${writer + 20}" width="${px(width - cut)}" height="${reader - writer - 20}" fill="url(#hatch)"/></g>`,
-      strip(source === null ? left : x0 + bars * 0.6, x1 + bars * 0.6, writer, name(oldValue)),
-      strip(x1 + bars * 0.6, width, writer, name(newValue)),
-      strip(received, confirmed, reader, name(oldValue)),
-      strip(confirmed, width, reader, small ? oldValue : `${name(oldValue)}, out of date`, "old"),
+      // What a node held is recorded only where it acknowledged a write or answered a read.
+      [writer, reader].map((y) => html`<path d="M${left} ${y + 10}H${width}" class="row"/>`),
+      source === null ? EMPTY_HTML : strip(x0, x0 + bars, writer, name(oldValue)),
+      strip(x1, confirmed, writer, name(newValue)),
+      strip(confirmed, x2 + bars, reader, small ? `no ${newValue}` : `has not received ${newValue}`, "old"),
       text(left - 8, writer + 14.5, truncate(write.node ?? "", small ? 4 : 14), "", "end"),
       text(left - 8, reader + 14.5, truncate(read.node ?? "", small ? 4 : 14), "", "end"),
-      source === null ? EMPTY_HTML : arrow(`M${px(x0 + bars - 8)} ${writer + 20}V${reader - 1}`, "write"),
       writes.map(({ op, x }) => [
         text(x, top - 7, `client ${op.process}`, "dim"),
         arrow(`M${px(x + bars * 0.6)} ${top + 24}V${writer - 1}`, "write"),
@@ -154,13 +153,7 @@ const drawPath = (
         : html`${label(faultLeft, middle, faultName, "purple")}<circle cx="${px(held)}" cy="${middle}" r="7" class="fill-bad"/><path d="M${px(held - 2.5)} ${middle - 2.5}l5 5m0-5l-5 5" class="cross"/>`,
       small ? EMPTY_HTML : label(width - lateWidth - 18, middle, late, "red"),
       html`<path d="M${px(confirmed + 0.5)} 5V204" class="moment"/>`,
-      text(
-        confirmed - 7,
-        198,
-        small ? `now ${newValue}` : `write confirmed: reads must return ${newValue}`,
-        "dim",
-        "end",
-      ),
+      text(confirmed - 7, 198, small ? "confirmed" : `write of ${newValue} confirmed`, "dim", "end"),
       arrow(`M${px(x2 + bars * 0.4)} ${reader + 20}V${bottom - 1}`, "bad"),
       bar({
         x: x2,
@@ -171,7 +164,7 @@ const drawPath = (
         kind: "bad",
         operation: read.invoked,
       }),
-      text(x2 + bars + 8, bottom + 16.5, small ? `not ${newValue}` : `expected ${newValue}`, "red"),
+      text(x2 + bars + 8, bottom + 16.5, small ? `not ${newValue}` : `misses ${newValue}`, "red"),
       text(x2, bottom + 38, `client ${read.process}`, "dim"),
     ],
   };
@@ -199,7 +192,8 @@ const cutStart = (
   const begin = fault.from * 1e9;
   if (at.source !== null && begin >= (at.source.end ?? at.source.start) && begin < at.write.start)
     return at.x0 + at.bars + (at.x1 - at.x0 - at.bars) * 0.35;
-  return begin < at.write.start ? at.left : at.x1 + at.bars * 0.3;
+  if (begin < at.write.start) return at.left;
+  return at.x1 + (begin < (at.write.end ?? begin) ? at.bars * 0.3 : at.bars + 4);
 };
 
 /* Operations as bars, one row per client */
@@ -308,7 +302,7 @@ const drawTransactions = (
       },
     )}</g>${small ? label(Math.min(x, width - 110), y - 9, `${txn.name}, client ${txn.process}`, "dim") : [text(left - 8, y + 18, txn.name, "", "end"), text(left - 8, y + 34, `client ${txn.process}`, "dim", "end")]}`;
   });
-  const arrows = edges.flatMap(({ from, to, fromMop, toMop, kind, nextValue }, i) => {
+  const arrows = edges.flatMap(({ from, to, fromMop, toMop, kind, key, nextValue }, i) => {
     const [a, b] = [
       transactions.findIndex(({ name }) => name === from),
       transactions.findIndex(({ name }) => name === to),
@@ -324,7 +318,11 @@ const drawTransactions = (
       return { x: Math.min(width - 8, Math.max(left + 8, at(event))), y };
     };
     const [start, end] = [edge(a, fromMop, true), edge(b, toMop, false)];
-    const words = EDGE_WORDS[kind]?.replace("%", show(nextValue, 10)) ?? kind;
+    // Both orders of two writes are drawn if each leads to a contradiction. Neither is a fact.
+    const isAssumed = edges.some(
+      (other) => kind === "ww" && other.kind === kind && other.from === to && other.to === from && other.key === key,
+    );
+    const words = isAssumed ? "if it wrote first" : (EDGE_WORDS[kind]?.replace("%", show(nextValue, 10)) ?? kind);
     // Arrows in opposite directions cross in the middle, so labels are placed near the start of each arrow.
     const share = Math.abs(a - b) > 1 ? 0.18 : 0.32 + (i % 2) * 0.06;
     const middle = { x: start.x + (end.x - start.x) * share, y: start.y + (end.y - start.y) * share };
@@ -334,7 +332,7 @@ const drawTransactions = (
     );
     const isBad = kind === "rw" || kind === "differs" || kind === "own";
     return [
-      arrow(`M${px(start.x)} ${start.y}L${px(end.x)} ${end.y}`, isBad ? "bad" : "plain", isBad),
+      arrow(`M${px(start.x)} ${start.y}L${px(end.x)} ${end.y}`, isBad ? "bad" : "plain", isBad || isAssumed),
       label(x, middle.y, words, isBad ? "red" : "dim"),
     ];
   });
@@ -371,7 +369,7 @@ const formatMicroOperation = (f: string, key: Json, value: Json, room: number): 
         : f === "w"
           ? `write ${show(value)} to ${name}`
           : `${f} ${name} ${show(value)}`;
-    return long.length <= room ? long : `${name} + ${show(value)}`;
+    return long.length <= room ? long : `${name} ${f === "w" ? "=" : "+"} ${show(value)}`;
   }
   // The last elements distinguish the versions of a list.
   const list =

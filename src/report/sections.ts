@@ -125,7 +125,8 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
           f === "r"
             ? `reads ${formatKey(key)}`
             : `writes ${JSON.stringify(argument)?.slice(0, 20)} to ${formatKey(key)}`,
-        );
+        )
+        .concat(value.length > 4 ? [`${value.length - 4} more`] : []);
       if (invokedTime !== null)
         steps.push({ time: invokedTime, sentence: [client(process), ` begins ${name}: ${formatList(work)}.`] });
       if (completedTime !== null)

@@ -7,11 +7,25 @@
 
 import { canonical } from "../../checker/history/canonical.js";
 import type { Json } from "../../checker/history/event.js";
-import type { Operation } from "../../checker/history/operation.js";
+import { endOf, type Operation } from "../../checker/history/operation.js";
 import type { ExplainedAnomaly, ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
 import type { Counterexample, ShownOperation } from "../../checker/linearizability/details.js";
 import type { Verdict } from "../../checker/verdict.js";
 import type { RecordedMessage } from "../config/message.js";
+import { isRefused } from "../../checker/model/answer.js";
+import {
+  cutLinks,
+  describeFaultsAround,
+  describeLoss,
+  faultPhrase,
+  findLoss,
+  hasStopped,
+  isEffective,
+  type MissedWrite,
+  nodePhrase,
+  operationsFrom,
+  type Recording,
+} from "./causes.js";
 import { capitalize, formatDuration, formatJson, formatKey, toShownOperation } from "./chart/format.js";
 import { formatCount } from "../../checker/base/text.js";
 import { collectFaults, endOfHistory, type RecordedFault } from "./chart/spans.js";
@@ -104,10 +118,11 @@ export const describeViolations = (input: ReportInput): readonly IllustratedViol
   if (claimed.length === 0) return [];
   const context: Context = {
     input,
+    history,
+    lostWrites: verdict.lostWrites?.count ?? null,
     messages,
     details: readCheckerDetails(verdict),
     faults: collectFaults(history, schedule),
-    byIndex: new Map(),
   };
   return claimed
     .flatMap((each) => describeVerdict(each, context))
@@ -124,12 +139,10 @@ const effortOf = ({ violation, picture }: IllustratedViolation): number =>
   // A crash may be the cause of everything else.
   (picture.kind === "log" ? 8 : 0);
 
-interface Context {
+interface Context extends Recording {
   readonly input: ReportInput;
   readonly messages: readonly RecordedMessage[];
   readonly details: CheckerDetails;
-  readonly faults: readonly RecordedFault[];
-  readonly byIndex: Map<number, Operation>;
 }
 
 const describeVerdict = (verdict: Verdict<unknown>, context: Context): readonly IllustratedViolation[] => {
@@ -147,10 +160,14 @@ const describeVerdict = (verdict: Verdict<unknown>, context: Context): readonly 
           : [];
   const violations = found.length > 0 ? found : [describeWitness(verdict, context)];
   const { suspicion } = verdict;
-  if (suspicion === undefined) return violations;
+  const prefix = context.input.config?.database.keyPrefix;
   return violations.map(({ violation, picture }) => {
-    const doubt = linkNames(suspicion.because, context, violation.key);
-    return { picture, violation: { ...violation, why: [...violation.why, " ", ...doubt] } };
+    const { why, key } = violation;
+    const doubt = suspicion === undefined ? [] : linkNames(suspicion.because, context, key);
+    const [edge] = picture.kind === "transactions" ? picture.edges.filter((each) => each.key !== null) : [];
+    const name = key ?? (edge === undefined ? null : formatKey(edge.key));
+    const alias = prefix === undefined || name === null ? [] : [`In the database, key ${name} is ${prefix}${name}.`];
+    return { picture, violation: { ...violation, why: joinSentences(why, doubt, alias) } };
   });
 };
 
@@ -177,38 +194,40 @@ export const proofOf = ({ violation: { key, delivery }, picture }: IllustratedVi
 const describeCounterexample = (example: Counterexample, context: Context): IllustratedViolation => {
   const { key, operations } = example;
   const simple = findMissedWrite(example);
-  if (simple === null) {
-    return {
-      violation: {
-        ...NOTHING_KNOWN,
-        checker: "linearizable",
-        pattern: example.pattern,
-        key,
-        operations: operations.map(({ invoked }) => invoked),
-        time: Math.max(...operations.map(({ start }) => start)),
-        what: linkNames(nameKey(example.because, key), context, key),
-        why: describeActiveFaults(operations, context),
-      },
-      picture: { kind: "intervals", operations, omitted: 0 },
-    };
+  if (simple === null) return describeAsChecked(example, context);
+  const { read, write, sources } = simple;
+  const keeper = findKeeper(read, write, context);
+  if (keeper !== null) {
+    const both = `${nameWrite(write)} and ${nameWrite(keeper)}`;
+    const outcome = keeper.type === "ok" ? "both succeeded" : "overlapped (the outcome of the second is unknown)";
+    const saw = `client ${read.process} ${read.f === "cas" ? "replaced" : "read"} ${show(seenBy(read))}`;
+    const because = `${key === null ? "" : `key ${key}: `}${both} ${outcome}, and ${saw} after the first had completed`;
+    const all = [...operations, keeper].sort((a, b) => a.invoked - b.invoked);
+    return describeAsChecked({ key, because, operations: all, pattern: "lost update" }, context);
   }
-  const { read, write, source } = simple;
-  const delivery = findMessage(read, write, context);
   const value = writtenBy(write);
-  const leaders = delivery === null ? findTwoLeaders(read, write, context) : null;
-  // In other modes a node asks other nodes before it replies, so its own state is not what the client saw.
-  const isLocal = context.input.config?.database.readsLocally === true;
+  const missed = findMissed({ key, value, write: write.invoked, read: read.invoked }, context);
+  const loss = missed === null ? null : findLoss(missed, context);
+  const delivery = findMessage(read, write, context);
+  const leaders = findTwoLeaders(read, write, context);
+  const faults = describeFaultsAround(operations, context, {
+    suspect: read.node,
+    // A node that returns the initial value has missed every write.
+    since: sources.length === 0 ? 0 : undefined,
+  });
+  const cause = delivery === null ? faults : describeDelivery(delivery, write);
+  const [source = null] = sources;
+  // The picture has two nodes: one with all the writes, and one that answered from its own state.
+  const isPath =
+    delivery !== null &&
+    context.input.config?.database.readsLocally === true &&
+    operations.length === (source === null ? 2 : 3) &&
+    (source === null || source.node === write.node);
   return {
     violation: {
       checker: "linearizable",
       pattern:
-        leaders !== null
-          ? "split brain"
-          : isLost(write, read, context)
-            ? "lost write"
-            : read.f === "cas"
-              ? "stale cas"
-              : "stale read",
+        leaders !== null ? "split brain" : loss !== null ? "lost write" : read.f === "cas" ? "stale cas" : "stale read",
       key,
       operations: operations.map(({ invoked }) => invoked),
       time: read.start,
@@ -216,33 +235,48 @@ const describeCounterexample = (example: Counterexample, context: Context): Illu
         client(read.process, "Client"),
         read.f === "cas" ? " replaced " : " read ",
         key === null ? show(seenBy(read)) : { kind: "key", id: key, text: `${key} = ${show(seenBy(read))}` },
-        ...(read.node === null ? [] : [" from ", node(read.node)]),
+        ...(read.node === null ? [] : [read.f === "cas" ? " on " : " from ", nodePhrase(read.node)]),
         " after ",
         client(write.process),
-        `'s write of ${show(value)} had completed.`,
+        `'s ${describeWrite(write)} had completed.`,
       ],
       why:
         leaders !== null
-          ? [
-              node(leaders[0]),
-              " and ",
-              node(leaders[1]),
-              " both answered as the leader. ",
-              ...describeActiveFaults([write], context),
-            ]
-          : delivery === null
-            ? describeActiveFaults([read], context)
-            : describeDelivery(delivery, write),
+          ? joinSentences(
+              [nodePhrase(leaders[0]), " and ", nodePhrase(leaders[1]), " both answered as the leader."],
+              cause,
+            )
+          : loss !== null && missed !== null
+            ? joinSentences(describeLoss(loss, missed), loss.crash === null ? cause : [])
+            : cause,
       observed: accessOf(read, seenBy(read)),
       missed: accessOf(write, value),
       delivery,
     },
-    picture:
-      delivery !== null && isLocal
-        ? { kind: "path", source, write, read }
-        : { kind: "intervals", operations, omitted: 0 },
+    picture: isPath ? { kind: "path", source, write, read } : { kind: "intervals", operations, omitted: 0 },
   };
 };
+
+const describeAsChecked = (
+  { key, operations, pattern, because }: Counterexample,
+  context: Context,
+): IllustratedViolation => ({
+  violation: {
+    ...NOTHING_KNOWN,
+    checker: "linearizable",
+    pattern,
+    key,
+    operations: operations.map(({ invoked }) => invoked),
+    time: Math.max(...operations.map(({ start }) => start)),
+    what: linkNames(nameKey(because, key), context, key),
+    why: describeFaultsAround(operations, context, { suspect: operations.at(-1)?.node }),
+  },
+  picture: { kind: "intervals", operations, omitted: 0 },
+});
+
+const describeWrite = (op: ShownOperation): string =>
+  op.f === "cas" ? `cas from ${show(seenBy(op))} to ${show(writtenBy(op))}` : `write of ${show(op.value)}`;
+const nameWrite = (op: ShownOperation): string => `client ${op.process}'s ${describeWrite(op)}`;
 
 /** The checker begins with the key. That is needed only if the rest does not mention it. */
 const nameKey = (because: string, key: string | null): string => {
@@ -252,22 +286,56 @@ const nameKey = (because: string, key: string | null): string => {
 
 const NOTHING_KNOWN = { observed: null, missed: null, delivery: null } as const;
 
-/** The counterexample as a read that missed a completed write; null if it is of another kind. */
+/**
+ * The counterexample as a read that missed a completed write, with the earlier writes of the value that it returned; null if
+ * it is of another kind.
+ */
 const findMissedWrite = ({
   pattern,
   operations,
 }: Counterexample): {
   readonly read: ShownOperation;
   readonly write: ShownOperation;
-  readonly source: ShownOperation | null;
+  readonly sources: readonly ShownOperation[];
 } | null => {
   if (!["stale read", "stale cas"].includes(pattern)) return null;
   const read = operations.at(-1);
-  if (read === undefined || (read.f !== "read" && read.f !== "cas")) return null;
+  if (read === undefined || read.f !== (pattern === "stale cas" ? "cas" : "read")) return null;
   const writes = operations.filter((op) => op !== read && (op.f === "write" || op.f === "cas"));
-  const write = writes.findLast(({ end, type }) => type === "ok" && end !== null && end <= read.start);
-  if (write === undefined || same(writtenBy(write), seenBy(read))) return null;
-  return { read, write, source: writes.find((op) => op !== write && same(writtenBy(op), seenBy(read))) ?? null };
+  const sources = writes.filter((op) => same(writtenBy(op), seenBy(read)));
+  const write = writes.findLast(
+    (op) => endOf(op) < read.invoked && sources.every((source) => endOf(source) < op.invoked),
+  );
+  return write === undefined ? null : { read, write, sources };
+};
+
+/**
+ * A cas from the value that was read to itself, which had not completed before the write began. It changes no correct
+ * register, so counterexamples leave it out. In a broken one it may have undone the write, and then the read was not stale.
+ */
+const findKeeper = (read: ShownOperation, write: ShownOperation, { history }: Context): ShownOperation | null => {
+  const value = seenBy(read);
+  const found = history.operations.find(
+    (op) =>
+      op.f === "cas" &&
+      op.key === read.key &&
+      op.type !== "fail" &&
+      op.invoked !== read.invoked &&
+      op.invoked < endOf(read) &&
+      endOf(op) > write.invoked &&
+      !isRefused(op) &&
+      same(op.value, [value, value]),
+  );
+  return found === undefined ? null : toShownOperation(found);
+};
+
+/** `write`, `read`: indexes of invocations. */
+const findMissed = (
+  { key, value, write, read }: Pick<MissedWrite, "key" | "value"> & { readonly write: number; readonly read: number },
+  context: Context,
+): MissedWrite | null => {
+  const [writer, reader] = [findOperation(write, context), findOperation(read, context)];
+  return writer === null || reader === null ? null : { key, value, write: writer, read: reader };
 };
 
 const writtenBy = ({ f, value }: ShownOperation): Json =>
@@ -276,46 +344,24 @@ const seenBy = ({ f, value }: ShownOperation): Json => (f === "cas" && Array.isA
 const same = (a: Json, b: Json): boolean => canonical(a) === canonical(b);
 
 /**
- * No later read returned the write, and the last one still returned the previous value. A single read may just be
- * stale.
- */
-const isLost = (write: ShownOperation, read: ShownOperation, { input }: Context): boolean => {
-  const reads = input.history.operations.filter(
-    (op) =>
-      op.key === write.key && op.type === "ok" && op.f === "read" && op.invoked > (write.completed ?? write.invoked),
-  );
-  const last = reads.at(-1);
-  return (
-    reads.length > 1 &&
-    last !== undefined &&
-    same(last.result, seenBy(read)) &&
-    !reads.some(({ result }) => same(result, writtenBy(write)))
-  );
-};
-
-/**
- * Finds two nodes that answered as leaders in turns: one was read before and after the other one accepted the write,
- * and the other one was read afterwards. Only in modes in which only the leader answers.
+ * Finds two nodes that answered as leaders in turns: one before and after the other one accepted the write, and the other one
+ * afterwards, without having been stopped in between. Only in modes in which only the leader answers.
  */
 const findTwoLeaders = (
   read: ShownOperation,
   write: ShownOperation,
-  { input: { config, history } }: Context,
+  { input: { config }, history, faults }: Context,
 ): readonly [string, string] | null => {
   const isLed = config?.database.onlyLeaderAnswers === true;
   if (!isLed || read.node === null || write.node === null || read.node === write.node) return null;
-  const answered = (name: string | null, from: number, to: number): boolean =>
-    history.operations.some(
-      (op) =>
-        op.node === name &&
-        op.type === "ok" &&
-        op.f !== "dump" &&
-        op.invokedTime >= from &&
-        (op.completedTime ?? to) < to,
-    );
-  const end = read.end ?? read.start;
-  const isInTurns = answered(read.node, 0, write.start) && answered(write.node, end, Number.POSITIVE_INFINITY);
-  return isInTurns ? [read.node, write.node] : null;
+  const answers = history.operations.filter(({ type, f }) => type === "ok" && f !== "dump");
+  const before = answers.find((op) => op.node === read.node && endOf(op) < write.invoked);
+  const after = answers.find((op) => op.node === write.node && op.invoked > endOf(read));
+  if (before === undefined || after === undefined) return null;
+  const wasStopped = faults.some(
+    (fault) => hasStopped(fault, write.node) && fault.begin.index > write.invoked && fault.begin.index < after.invoked,
+  );
+  return wasStopped ? null : [read.node, write.node];
 };
 
 /**
@@ -324,13 +370,15 @@ const findTwoLeaders = (
  */
 const findMessage = (read: ShownOperation, write: ShownOperation, context: Context): Delivery | null => {
   const { input, messages, faults } = context;
-  if (read.node === null || read.key === null) return null;
+  if (read.node === null || write.node === null || read.key === null) return null;
   const value = writtenBy(write);
   const message = findDelivery(messages, {
     operation: write.invoked,
     key: read.key,
     value,
+    from: write.node,
     to: read.node,
+    before: read.start,
     // Another write of the same value at that time would have a message of the same content.
     isUnique: (until) =>
       !input.history.operations.some(
@@ -344,57 +392,34 @@ const findMessage = (read: ShownOperation, write: ShownOperation, context: Conte
           same(writtenBy(toShownOperation(op)), value),
       ),
   });
-  if (message === null || (message.arrived !== null && message.arrived <= read.start)) return null;
+  if (message === null) return null;
   const { from, to, sent, arrived } = message;
   const fault = faults.find(
     (each) =>
-      each.begin.time <= (arrived ?? Number.POSITIVE_INFINITY) &&
-      (each.end?.time ?? Number.POSITIVE_INFINITY) >= sent &&
+      isEffective(each) &&
+      each.begin.time <= read.start &&
+      (each.end?.time ?? Number.POSITIVE_INFINITY) >= Math.max(sent, read.start) &&
       cutLinks(each).some((link) => link.from === from && link.to === to),
   );
   return { from, to, sent, arrived, fault: fault === undefined ? null : { id: fault.id, kind: fault.kind } };
 };
 
-/** Directed links that a partition cut, as recorded. */
-export const cutLinks = ({ done }: RecordedFault): readonly { readonly from: string; readonly to: string }[] => {
-  const grudge = isRecord(done) ? done["grudge"] : null;
-  if (!isRecord(grudge)) return [];
-  return Object.entries(grudge).flatMap(([to, senders]) =>
-    Array.isArray(senders) ? senders.filter((from) => typeof from === "string").map((from) => ({ from, to })) : [],
-  );
-};
-
-const isRecord = (json: Json | undefined): json is { readonly [name: string]: Json } =>
-  typeof json === "object" && json !== null && !Array.isArray(json);
-
 const describeDelivery = ({ from, to, sent, arrived, fault }: Delivery, write: ShownOperation): Sentence => {
-  const subject: Sentence = [node(to), " had not received that write: "];
+  const subject: Sentence = [nodePhrase(to), " had not received that write: "];
   const late = arrived === null ? null : formatDuration((arrived - sent) / 1e6);
   if (fault !== null) {
-    const cause = { kind: "fault", id: fault.id, text: `${fault.kind} ${fault.id}` } as const;
-    return [
-      ...subject,
-      cause,
-      late === null ? " dropped its replication message." : ` held its replication message for ${late}.`,
-    ];
+    const effect =
+      late === null
+        ? " had cut the link, and its replication message never arrived."
+        : ` held its replication message for ${late}.`;
+    return [...subject, faultPhrase(fault), effect];
   }
-  if (write.end !== null && sent > write.end) return [...subject, node(from), " confirmed it before passing it on."];
+  if (write.end !== null && sent > write.end)
+    return [...subject, nodePhrase(from), " confirmed it before passing it on."];
   return [
     ...subject,
     late === null ? "its replication message never arrived." : `its replication message took ${late}.`,
   ];
-};
-
-/** Without a message there is no proof that a fault caused it, only that it was active. */
-const describeActiveFaults = (operations: readonly ShownOperation[], { faults }: Context): Sentence => {
-  const at = Math.max(...operations.map(({ start }) => start));
-  const index = Math.max(...operations.map(({ invoked }) => invoked));
-  // In a history without times, all events have the same.
-  const isBefore = (event: RecordedFault["begin"]): boolean => (event.time - at || event.index - index) < 0;
-  const active = faults.filter(({ begin, end }) => isBefore(begin) && (end === null || !isBefore(end)));
-  const [first] = active;
-  if (first === undefined) return [];
-  return [{ kind: "fault", id: first.id, text: `${capitalize(first.kind)} ${first.id}` }, " was active at the time."];
 };
 
 /* Transactions */
@@ -412,11 +437,66 @@ const ANOMALY_NAMES: { readonly [type: string]: string } = {
   internal: "inconsistent transaction",
 };
 
+const isOrder = ({ kind }: ShownEdge): boolean => kind === "realtime" || kind === "process";
+
+/** The common names say more than Adya's types do, so each is used only if the transactions show it. */
+const nameAnomaly = (anomaly: ExplainedAnomaly): string => {
+  const { type, edges } = anomaly;
+  if (edges.some(isOrder) && findStaleEdge(anomaly) !== null) return "stale read";
+  if (isLostUpdate(anomaly)) return "lost update";
+  if (!edges.some(isOrder))
+    return ANOMALY_NAMES[type.replace(/-(item|process|realtime)/g, "")] ?? type.replaceAll("-", " ");
+  const kinds = edges.map((edge) => (isOrder(edge) ? "order" : edge.kind)).sort();
+  if (kinds.join() === "order,wr") return "read from the future";
+  return kinds.join() === "order,rw,wr" && isInversion(edges) ? "new-old inversion" : "reordered transactions";
+};
+
+/** A transaction missed a write that an earlier one had read. */
+const isInversion = (edges: readonly ShownEdge[]): boolean => {
+  const [missed, seen] = [edges.find(({ kind }) => kind === "rw"), edges.find(({ kind }) => kind === "wr")];
+  return missed?.to === seen?.from;
+};
+
+/** The only missed write of a cycle, if it had been committed before the transaction that missed it began. */
+const findStaleEdge = ({ transactions, edges }: ExplainedAnomaly): ShownEdge | null => {
+  const [edge, ...others] = edges.filter(({ kind }) => kind === "rw");
+  if (edge === undefined || others.length > 0) return null;
+  const [reader, writer] = [edge.from, edge.to].map((name) => transactions.find((txn) => txn.name === name));
+  if (reader === undefined || writer?.type !== "ok") return null;
+  const isNext = edges.some((each) => isOrder(each) && each.from === edge.to && each.to === edge.from);
+  return isNext || (writer.completed ?? Number.POSITIVE_INFINITY) < (reader.invoked ?? -1) ? edge : null;
+};
+
+/** Two transactions wrote one key, and one that had read the key overwrote the other's write without having seen it. */
+const isLostUpdate = ({ edges }: ExplainedAnomaly): boolean =>
+  new Set(edges.map(({ kind }) => kind)).size === 2 &&
+  new Set(edges.flatMap(({ from, to }) => [from, to])).size === 2 &&
+  new Set(edges.map(({ key }) => canonical(key))).size === 1 &&
+  edges.every(({ kind }) => kind === "rw" || kind === "ww");
+
+const overlap = (a: ShownTransaction, b: ShownTransaction): boolean =>
+  a.invoked !== null && b.invoked !== null && a.invoked < (b.completed ?? -1) && b.invoked < (a.completed ?? -1);
+
 const describeAnomaly = (anomaly: ExplainedAnomaly, context: Context): IllustratedViolation => {
-  const { type, transactions, edges } = anomaly;
-  const base = type.replace(/-(process|realtime)$/, "").replace(/-item$/, "");
-  const isStale = base === "G-single" && type !== base && type !== "G-single-item";
-  const pattern = isStale ? "stale read" : (ANOMALY_NAMES[base] ?? type.replaceAll("-", " "));
+  const { transactions } = anomaly;
+  const missedWrites = anomaly.edges.filter(({ kind }) => kind === "rw");
+  // Which of two updates came first is unknown and does not matter: each missed the other.
+  const edges = isLostUpdate(anomaly) && missedWrites.length === 2 ? missedWrites : anomaly.edges;
+  const named = (name: string): ShownTransaction | undefined => transactions.find((txn) => txn.name === name);
+  const stale = findStaleEdge(anomaly);
+  const missed =
+    stale === null
+      ? null
+      : findMissed(
+          {
+            key: stale.key,
+            value: stale.nextValue,
+            write: named(stale.to)?.invoked ?? -1,
+            read: named(stale.from)?.invoked ?? -1,
+          },
+          context,
+        );
+  const loss = missed === null ? null : findLoss(missed, context);
   const clients = new Set(transactions.map(({ process }) => process));
   const nameOf = (name: string): Phrase => {
     const process = transactions.find((txn) => txn.name === name)?.process ?? 0;
@@ -428,14 +508,20 @@ const describeAnomaly = (anomaly: ExplainedAnomaly, context: Context): Illustrat
   const clauses = isOneCycle && edges.length <= CLAUSES_MAX ? edges.map((edge) => describeEdge(edge, nameOf)) : [];
   const isCycle = clauses.length > 1 && clauses.every((clause) => clause !== null);
   const joined = clauses.flatMap((clause, i) => [...(i === 0 ? [] : ["; "]), ...(clause ?? [])]);
-  const isMutual = transactions.length === 2 && edges.length === 2 && edges.every(({ kind }) => kind === "rw");
-  const [first = "", second = ""] = transactions.map(({ name }) => nameOf(name));
+  const isMutual =
+    edges.length === 2 && edges.every(({ kind }, i) => kind === "rw" && edges[i]?.from === edges[1 - i]?.to);
+  const [first, second] = edges.flatMap(({ from }) => named(from) ?? []).sort((a, b) => a.name.localeCompare(b.name));
   const forgotten = findForgottenWrite(anomaly);
   const what =
     forgotten !== null
       ? forgotten
-      : isMutual
-        ? [first, " and ", second, " ran overlapping transactions, and neither saw what the other wrote"]
+      : isMutual && first !== undefined && second !== undefined
+        ? [
+            nameOf(first.name),
+            " and ",
+            nameOf(second.name),
+            ` ran ${overlap(first, second) ? "overlapping" : "two"} transactions, and neither saw what the other wrote`,
+          ]
         : isCycle
           ? joined
           : linkTransactions(anomaly.because, nameOf);
@@ -443,18 +529,21 @@ const describeAnomaly = (anomaly: ExplainedAnomaly, context: Context): Illustrat
     violation: {
       ...NOTHING_KNOWN,
       checker: "isolation",
-      pattern,
+      pattern: loss === null ? nameAnomaly(anomaly) : "lost write",
       key: null,
       operations: transactions.flatMap(({ invoked, completed }) => invoked ?? completed ?? []),
       time: Math.max(0, ...transactions.map(({ invokedTime, completedTime }) => invokedTime ?? completedTime ?? 0)),
       what: startSentence([...what, "."]),
-      why: [
-        ...(isMutual ? startSentence([...joined, ". "]) : []),
-        ...(isCycle && !isMutual && forgotten === null
-          ? [`No order of these ${transactions.length} transactions explains that. `]
-          : []),
-        ...describeLevels(context),
-      ],
+      why: joinSentences(
+        isMutual
+          ? startSentence([...joined, "."])
+          : loss !== null && missed !== null
+            ? describeLoss(loss, missed)
+            : isCycle && forgotten === null
+              ? [`No order of these ${transactions.length} transactions explains that.`]
+              : [],
+        describeLevels(context),
+      ),
     },
     picture: { kind: "transactions", transactions, edges },
   };
@@ -465,13 +554,15 @@ const CLAUSES_MAX = 4;
 /** A client that does not read its own earlier write. */
 const findForgottenWrite = ({ transactions, edges }: ExplainedAnomaly): Sentence | null => {
   const read = edges.find(({ kind }) => kind === "rw");
-  const [{ process } = { process: 0 }] = transactions;
   if (read === undefined || edges.length !== 2 || !edges.some(({ kind }) => kind === "process")) return null;
+  const { process = 0 } = transactions.find(({ name }) => name === read.from) ?? {};
   return [
     client(process, "Client"),
     " read ",
     keyPhrase(formatKey(read.key)),
-    ` without ${show(read.nextValue)}, which it had written itself in an earlier transaction`,
+    read.nextValue === null
+      ? " without seeing that it had deleted it in an earlier transaction"
+      : ` without ${show(read.nextValue)}, which it had written itself in an earlier transaction`,
   ];
 };
 
@@ -518,7 +609,7 @@ const describeCrash = (exit: SurvivalDetails["crashes"][number]): IllustratedVio
     key: null,
     operations: [],
     time: exit.time,
-    what: [node(exit.node), `${describeExit(exit).slice(exit.node.length)}.`],
+    what: [nodePhrase(exit.node), `${describeExit(exit).slice(exit.node.length)}.`],
     why: [`Its log ${exit.log.length === 0 ? "has no new line" : `is logs/${exit.node}.log`}.`],
   },
   picture: { kind: "log", node: exit.node, lines: exit.log },
@@ -591,7 +682,7 @@ const describeDivergence = (
           key,
           operations: [],
           what: [
-            node(at),
+            nodePhrase(at),
             " holds ",
             { kind: "key", id: key, text: `${key} = ${show(value)}` },
             ", which no client wrote.",
@@ -611,7 +702,7 @@ const describeValues = (replicas: readonly { readonly node: string; readonly val
     .sort(([, a], [, b]) => a.length - b.length)
     .flatMap(([value, names], i) => [
       i === 0 ? "" : "; ",
-      ...names.flatMap((name, j) => [j === 0 ? "" : j === names.length - 1 ? " and " : ", ", node(name)]),
+      ...names.flatMap((name, j) => [j === 0 ? "" : j === names.length - 1 ? " and " : ", ", nodePhrase(name)]),
       ` ${names.length === 1 ? "has" : "have"} ${value}`,
     ]);
 };
@@ -646,7 +737,7 @@ const describeWitness = (verdict: Verdict<unknown>, context: Context): Illustrat
       operations: shown.map(({ invoked }) => invoked),
       time: Math.max(0, ...shown.map(({ start }) => start)),
       what: linkNames(verdict.because, context, key),
-      why: shown.length === 0 ? [] : describeActiveFaults(shown, context),
+      why: describeFaultsAround(shown, context),
     },
     picture: { kind: "intervals", operations: shown, omitted },
   };
@@ -659,17 +750,19 @@ const client = (process: number, word = "client"): Phrase => ({
   id: String(process),
   text: `${word} ${process}`,
 });
-const node = (name: string): Phrase => ({ kind: "node", id: name, text: name });
 const keyPhrase = (key: string): Phrase => ({ kind: "key", id: key, text: key });
 const accessOf = ({ invoked, process, node: at }: ShownOperation, value: Json): Access => {
   return { operation: invoked, client: process, node: at, value };
 };
 const show = (value: Json): string => (value === null ? "nil" : formatJson(value, 24));
 
-const findOperation = (invoked: number, { input, byIndex }: Context): Operation | null => {
-  if (byIndex.size === 0) for (const op of input.history.operations) byIndex.set(op.invoked, op);
-  return byIndex.get(invoked) ?? null;
+const findOperation = (invoked: number, { history }: Context): Operation | null => {
+  const [op] = operationsFrom(history, invoked);
+  return op?.invoked === invoked ? op : null;
 };
+
+const joinSentences = (...sentences: readonly Sentence[]): Sentence =>
+  sentences.filter(({ length }) => length > 0).flatMap((sentence, i) => (i === 0 ? sentence : [" ", ...sentence]));
 
 /** Turns `client 7`, node names and the key into references. */
 export const linkNames = (text: string, { input }: Pick<Context, "input">, key: string | null): Sentence => {
@@ -678,7 +771,7 @@ export const linkNames = (text: string, { input }: Pick<Context, "input">, key: 
   const phrases = parts.map((part): Phrase => {
     const [, process] = /^client (\d+)$/i.exec(part) ?? [];
     if (process !== undefined) return { kind: "client", id: process, text: part };
-    if (nodes.has(part)) return node(part);
+    if (nodes.has(part)) return nodePhrase(part);
     const name = part.replaceAll('"', "");
     return key !== null && name === key && /\D/.test(name) ? keyPhrase(name) : part;
   });

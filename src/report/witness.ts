@@ -21,10 +21,11 @@ export const selectWitness = (
   { because, witness }: Pick<Verdict, "because" | "witness">,
 ): Witness => {
   const named = new Set([...because.matchAll(EVENT_REFERENCE)].map(([, event]) => Number(event)));
-  const explained = operations.filter((op) => isAmong(named, op)).slice(0, SHOWN_MAX);
-  if (explained.length > 0) return { operations: explained, omitted: 0 };
   const proof = new Set(witness);
+  // A number in the sentence may also be a value, as in "increased by 3".
   const found = operations.filter((op) => isAmong(proof, op));
+  const explained = found.filter((op) => isAmong(named, op)).slice(0, SHOWN_MAX);
+  if (explained.length > 0) return { operations: explained, omitted: 0 };
   return { operations: found.slice(0, SHOWN_MAX), omitted: Math.max(0, found.length - SHOWN_MAX) };
 };
 

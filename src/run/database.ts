@@ -21,6 +21,8 @@ export interface Database {
   describe(test: TestConfig): Promise<{ readonly test: TestConfig; readonly info: DatabaseInfo }>;
   /** Resolves when all nodes are ready. If that fails, nothing is left running. */
   start(context: StartContext): Promise<StartedDatabase>;
+  /** Whether its clients put `StartContext.keyPrefix` before every key, which reports then mention. */
+  readonly usesKeyPrefix?: true;
   /** For a database that outlives the run. Called after a valid run. Resolves with a warning if the keys stay, or null. */
   removeKeys?(prefix: string): Promise<string | null>;
   /** For a database with workloads of its own. */

@@ -64,11 +64,12 @@ export async function run(options: RunOptions): Promise<RunResult> {
   const { out, observer, signal, schedule, code, hosts } = options;
   const { test, info } = await code.database.describe(options.test);
   const startedAt = new Date();
+  const keyPrefix = OWN_PREFIX + startedAt.getTime().toString(36);
   const header = {
     format: 1,
     version: options.version,
     startedAt: startedAt.toISOString(),
-    database: info,
+    database: code.database.usesKeyPrefix === true ? { ...info, keyPrefix } : info,
     ...test,
     command: options.command,
     ...(options.suite === undefined ? {} : { suite: options.suite }),
@@ -79,7 +80,6 @@ export async function run(options: RunOptions): Promise<RunResult> {
   const isElsewhere = config.simulated === true || config.network === "hosts";
   const journalFile = isElsewhere ? NO_JOURNAL_FILE : await createJournal(dir);
   const { journal } = journalFile;
-  const keyPrefix = OWN_PREFIX + startedAt.getTime().toString(36);
   let messages: readonly RecordedMessage[] = [];
   try {
     const faults = schedule.faults.map(({ fault }) => fault);

@@ -130,7 +130,7 @@ test("a message is labelled with its type and value, a truncated one with its ty
   expect(label({ kind: HOSTILE })).toHaveLength(22);
 });
 
-const query = { operation: 10, key: "x", value: 7, to: "n2", isUnique: () => true };
+const query = { operation: 10, key: "x", value: 7, from: "n1", to: "n2", before: 0, isUnique: () => true };
 
 test("the replication message of a write is found by its operation, key and value", () => {
   expect(findDelivery(MESSAGES, query)).toBe(MESSAGES[2]);

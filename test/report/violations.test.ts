@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import type { History, Operation } from "../../checker/history/operation.js";
+import { readHistory } from "../../checker/history/reader.js";
 import { judgeHistory } from "../../checker/judge.js";
 import type { RecordedMessage } from "../../src/config/message.js";
 import type { ReportInput } from "../../src/report/report-input.js";
@@ -63,7 +64,7 @@ const describe = (input: ReportInput): readonly (readonly [string, string, strin
   ]);
 
 const partition = (phase: "begin" | "end", ms: number, grudge: Json): History["faults"][number] => ({
-  index: 100,
+  index: 1.5,
   time: ms * MS,
   process: "nemesis",
   type: "info",
@@ -113,10 +114,10 @@ test("a stale read names the reader, the writer, and the partition that held the
   expect(first?.picture.kind).toBe("path");
 });
 
-test("without that message, the fault is only described as active", () => {
+test("without that message, the report only says what the fault did", () => {
   for (const messages of [[], [REQUEST], [held("n3")], [REQUEST, held("n2")]]) {
     const [[, , why] = []] = describe(inputOf(historyOf(STALE, CUT), messages));
-    expect(why).toBe("Partition f1 was active at the time.");
+    expect(why).toBe("Partition f1 cut the link from n1 to n3 at the time.");
   }
 });
 
@@ -137,6 +138,124 @@ test("a write that no later read returns was lost", () => {
   expect(describe(inputOf(historyOf([...first, [2, "n1", "read", 1, 8, 9]])))[0]?.[0]).toBe("stale read");
 });
 
+const kill = (phase: "begin" | "end", index: number, value: Json): History["faults"][number] => ({
+  ...partition(phase, 0, null),
+  f: "kill",
+  fault: "f2",
+  index,
+  value,
+});
+
+test("a kill that made the node miss writes is named, and a partition without effect is not", () => {
+  const idle = [CUT[0]!, { ...CUT[1]!, value: { effective: false } }];
+  const calls = [...STALE, [2, "n1", "read", 1, 30, 32]] as const;
+  const killed = [kill("begin", 1.6, { nodes: ["n3"] }), kill("end", 3.5, { effective: true })];
+  expect(describe(inputOf(historyOf(calls, idle)))[0]?.[2]).toBe("");
+  expect(describe(inputOf(historyOf(calls, [...idle, ...killed])))[0]?.[2]).toBe(
+    "Kill f2 stopped n3 in between, while other nodes acknowledged 1 write.",
+  );
+});
+
+test("a write that a crash took with it is lost, although a later one replaces it", () => {
+  const calls: readonly Call[] = [
+    [1, "n1", "write", 1, 0, 2],
+    [2, "n1", "read", null, 4, 6],
+    [1, "n1", "write", 2, 8, 9],
+    [2, "n1", "read", 2, 10, 12],
+  ];
+  const crash = [kill("begin", 1.2, { nodes: ["n1"] }), kill("end", 1.4, { effective: true })];
+  expect(describe(inputOf(historyOf(calls)))[0]?.[0]).toBe("stale read");
+  expect(describe(inputOf(historyOf(calls, crash)))).toEqual([
+    [
+      "lost write",
+      "Client 2 read x = nil from n1 after client 1's write of 1 had completed.",
+      "No later read returned that write. Kill f2 had stopped n1, which acknowledged it.",
+    ],
+  ]);
+});
+
+test("the path of a value is not drawn if its earlier write went to another node", () => {
+  const history = historyOf([[1, "n2", "write", 4, 0, 2], ...STALE.slice(1)], CUT);
+  const [first] = describeViolations(inputOf(history, [REQUEST, held("n3")]));
+  expect([first?.violation.delivery?.from, first?.picture.kind]).toEqual(["n1", "intervals"]);
+});
+
+test("a message is not blamed if another one brought the write in time", () => {
+  const relayed = { ...held("n3"), from: "n2", sent: 13 * MS, arrived: 14 * MS };
+  const [first] = describeViolations(inputOf(historyOf(STALE, CUT), [REQUEST, held("n3"), relayed]));
+  expect(first?.violation.delivery).toBeNull();
+});
+
+test("two compare-and-sets that both succeeded are both shown, and are no stale read", () => {
+  const input = inputOf(
+    historyOf([
+      [1, "n1", "write", 2, 0, 1],
+      [3, "n1", "cas", [2, 0], 2, 5],
+      [4, "n2", "cas", [2, 2], 3, 4],
+      [3, "n1", "read", 2, 6, 7],
+    ]),
+  );
+  expect(describe(input)[0]?.slice(0, 2)).toEqual([
+    "lost update",
+    "Key x: client 3's cas from 2 to 0 and client 4's cas from 2 to 2 both succeeded, and client 3 read 2 after the first had completed.",
+  ]);
+  expect(describeViolations(input)[0]?.violation.operations).toEqual([0, 2, 3, 6]);
+});
+
+test("of two writes that overlap, neither is called the older one", () => {
+  const history = historyOf([
+    [1, "n1", "write", 1, 0, 3],
+    [2, "n2", "write", 2, 1, 4],
+    [3, "n1", "read", 1, 5, 6],
+    [3, "n2", "read", 2, 7, 8],
+  ]);
+  expect(describe(inputOf(history))[0]?.[0]).toBe("conflicting reads");
+});
+
+test("a key is also given by its name in the database", () => {
+  const input = inputOf(historyOf(STALE));
+  const config = { ...CONFIG, database: { ...CONFIG.database, keyPrefix: "kvtest1" } };
+  expect(describe({ ...input, config })[0]?.[2]).toBe("In the database, key x is kvtest1x.");
+});
+
+/** Each line is an event: the client, its type, and the micro-operations. */
+function describeTransactions(level: string, ...events: readonly (readonly [number, string, Json])[]) {
+  const lines = events.map(([process, type, value]) => JSON.stringify({ process, type, f: "txn", value }));
+  const read = readHistory(lines.join("\n"));
+  if (!read.ok) throw new Error(JSON.stringify(read.problems));
+  const workload = { name: "rw-register", consistency: [level] } as const;
+  const verdict = judgeHistory(read.history, { claims: ["isolation"], workload, allowVacuous: true });
+  return describe({ config: null, schedule: null, history: read.history, verdict, title: "" })[0]?.slice(0, 2);
+}
+
+const alone = (client: number, ...steps: readonly Json[]) =>
+  [
+    [client, "invoke", steps],
+    [client, "ok", steps],
+  ] as const;
+
+test("a lost update of a deleted key is called a lost update", () => {
+  const [one, other] = [2, 3].map((value) => alone(value, ["r", "x", null], ["w", "x", value]));
+  const before = [...alone(0, ["w", "x", 1]), ...alone(0, ["w", "x", null])];
+  expect(describeTransactions("strict-serializable", ...before, one![0], other![0], one![1], other![1])).toEqual([
+    "lost update",
+    "Client 2 and client 3 ran overlapping transactions, and neither saw what the other wrote.",
+  ]);
+});
+
+test("transactions that ran one after the other are not said to overlap", () => {
+  const events = [...alone(1, ["r", "x", null], ["w", "y", 1]), ...alone(2, ["r", "y", null], ["w", "x", 1])];
+  expect(describeTransactions("serializable", ...events)?.[1]).toBe(
+    "Client 1 and client 2 ran two transactions, and neither saw what the other wrote.",
+  );
+});
+
+test("a transaction that missed a write in progress is no stale read", () => {
+  const [begin, end] = alone(0, ["w", "x", 1]);
+  const reads = [...alone(1, ["r", "x", 1]), ...alone(2, ["r", "x", null])];
+  expect(describeTransactions("strict-serializable", begin, ...reads, end)?.[0]).toBe("new-old inversion");
+});
+
 test("two nodes that both reply as the leader are a split brain", () => {
   const input = inputOf(
     historyOf([
@@ -152,7 +271,7 @@ test("two nodes that both reply as the leader are a split brain", () => {
     [
       "split brain",
       "Client 1 read x = 1 from n1 after client 2's write of 2 had completed.",
-      "n1 and n2 both answered as the leader. ",
+      "n1 and n2 both answered as the leader.",
     ],
   ]);
   expect(describe(input)[0]?.[0]).toBe("stale read");

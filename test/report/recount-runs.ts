@@ -1,0 +1,55 @@
+/** Runs for the recount: settings that permit violations, in all modes, under different faults. */
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { runTest } from "../../src/spec/run-test.js";
+import type { Test } from "../../src/spec/test.js";
+import { recountExplanations } from "./recount.js";
+
+type Settings = Partial<Test>;
+
+const ASYNCHRONOUS = { writeQuorum: 0, replicationDelay: "0..80" } as const;
+const NAIVE = { ...ASYNCHRONOUS, set: { failover: "naive" } } as const;
+
+const SETTINGS: readonly Settings[] = [
+  { ...ASYNCHRONOUS, readFrom: "any" },
+  { ...NAIVE, workload: "unique-register", target: "leader", replicationDelay: "200..400", keys: 20 },
+  { mode: "quorum", readQuorum: 1, writeQuorum: 1, workload: "unique-register" },
+  { ...ASYNCHRONOUS, readFrom: "any", workload: "list-append" },
+  { mode: "quorum", replicationDelay: "0..20", expect: ["linearizable"], cas: true, keys: 2 },
+  { mode: "gossip", expect: ["linearizable", "converges"] },
+  { isolation: "read-committed", workload: "rw-register", expect: ["serializable"] },
+  { mode: "abd", bug: "abd-no-write-back", replicationDelay: "0..60" },
+  { ...NAIVE, workload: "list-append", target: "leader" },
+  { mode: "raft", bug: "raft-no-read-index" },
+  { isolation: "snapshot", workload: "list-append", expect: ["serializable"] },
+  { mode: "sequencer", expect: ["linearizable"] },
+  NAIVE,
+];
+const FAULTS = [["partition"], ["kill"], ["kill", "partition"], ["pause"]] as const;
+
+/** Runs a test of the reference store, and recounts its report. Returns the titles. */
+export async function recountRun(settings: Settings): Promise<readonly string[]> {
+  const out = mkdtempSync(join(tmpdir(), "kvtest-recount-"));
+  const { dir, violations } = await runTest({ database: "reference", ...settings }, { out });
+  const titles = recountExplanations(dir, violations);
+  // The files stay if the recount fails.
+  rmSync(out, { recursive: true });
+  return titles;
+}
+
+/** Returns how often each title occurred. */
+export async function recountSimulatedRuns(runs: number, seed: number): Promise<{ readonly [title: string]: number }> {
+  const counts: { [title: string]: number } = {};
+  for (let i = 0; i < runs; i++) {
+    const common = { simulate: true, nodes: 3, timeLimit: "4s", rate: 200, nemesisInterval: "1s", seed: seed + i };
+    const titles = await recountRun({
+      ...common,
+      nemesis: FAULTS[i % FAULTS.length],
+      ...SETTINGS[i % SETTINGS.length],
+    });
+    for (const title of titles) counts[title] = (counts[title] ?? 0) + 1;
+  }
+  return counts;
+}

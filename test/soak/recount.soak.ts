@@ -1,0 +1,18 @@
+import { expect, test } from "vitest";
+import { recountRun, recountSimulatedRuns } from "../report/recount-runs.js";
+import { chooseSeed } from "../rounds.js";
+
+test("a recount agrees with the explanations of 200 simulated runs", async () => {
+  const counts = await recountSimulatedRuns(200, chooseSeed("recount"));
+  console.log(counts);
+  expect(Object.keys(counts).length).toBeGreaterThan(8);
+});
+
+// Only real runs record messages, so only their reports draw the path of a value.
+test.each([
+  { set: { failover: "naive" }, seed: 19 },
+  { readFrom: "any" },
+  { mode: "gossip", expect: ["linearizable"] },
+] as const)("a recount agrees with the explanations of a real run with %j", async (settings) => {
+  expect(await recountRun({ nemesis: ["partition"], timeLimit: "10s", ...settings })).not.toEqual([]);
+});
