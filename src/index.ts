@@ -13,7 +13,6 @@ export {
   type DatabaseDefinition,
   defineDatabase,
   type LaunchCommand,
-  type LaunchTemplate,
   type Membership,
   DefiniteError,
   type NodeSpec,
@@ -23,6 +22,8 @@ export {
   runSteps,
   type TransactionAccess,
 } from "./client/database.js";
+export type { Container } from "./client/container.js";
+export type { LaunchTemplate, NodeDefinition } from "./client/nodes.js";
 export type { Endpoint } from "./core/endpoint.js";
 export type { HttpRequest, HttpTemplate } from "./client/http-template.js";
 export type { TxnStep } from "./workload/txn.js";

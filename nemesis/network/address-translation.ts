@@ -147,7 +147,8 @@ export class AddressTranslation {
       const exclusive = [...listenersOf(node).keys()].filter((port) =>
         nodes.every((other) => other === node || !listenersOf(other).has(port)),
       );
-      return [...new Set([ports[i]!, ...(areAllUp ? exclusive : [])])].map((port) => [port, node] as const);
+      const own = ports.indexOf(ports[i]!) === ports.lastIndexOf(ports[i]!) ? [ports[i]!] : [];
+      return [...new Set([...own, ...(areAllUp ? exclusive : [])])].map((port) => [port, node] as const);
     });
   }
 

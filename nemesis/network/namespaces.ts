@@ -31,7 +31,7 @@ export interface NamespacesOptions {
   /** The faults that will be injected. They decide whether links are used. Default: only faults of the kernel. */
   readonly faults?: readonly Fault[];
   /**
-   * For programs that expect to share 127.0.0.1 with the other nodes: the port of each node, all different. See
+   * For programs that expect to share 127.0.0.1 with the other nodes: the port of each node. See
    * `AddressTranslation`. Default: programs use the addresses of the nodes.
    */
   readonly loopbackPorts?: readonly number[];

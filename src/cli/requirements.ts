@@ -3,6 +3,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { choosePrograms } from "../client/choose-programs.js";
 import { ProgramError } from "../client/installed-program.js";
+import { hideSecrets } from "../client/secrets.js";
+import { HAS_PRIVATE_NETWORK } from "../cluster/private-network.js";
 import type { TestConfig } from "../config/flags.js";
 import { UsageError } from "./exit.js";
 import { listMissing } from "../doctor/packages.js";
@@ -24,10 +26,17 @@ export async function requireResources(tests: readonly Demand[], { runsHere = tr
   const problems = new Set(
     real.map((test) => findFileLimitProblem(test, readFileLimit())).filter((text) => text !== null),
   );
+  const said = new Set<string>();
+  const say = (text: string): void => {
+    // The process outside has said the same.
+    if (!said.has(text) && !HAS_PRIVATE_NETWORK) process.stderr.write(`${hideSecrets(text)}\n`);
+    said.add(text);
+  };
   for (const { database, network } of real) {
     if (database === undefined || database === null) continue;
     try {
-      await choosePrograms(database, (text) => process.stderr.write(`${text}\n`));
+      for (const note of database.notes ?? []) say(note);
+      for (const note of (await choosePrograms(database, say)).notes ?? []) say(note);
     } catch (error) {
       if (!(error instanceof ProgramError)) throw error;
       problems.add(error.message);

@@ -3,13 +3,17 @@
 import { statSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { type ContainerImage, DATA_VARIABLE, exportImages, openImage, writeScript } from "./container-image.js";
-import { type DatabaseDefinition, resolveLaunchCommand } from "./database.js";
+import { prepareContainers } from "./container.js";
+import type { DatabaseDefinition } from "./database.js";
+import { hasContainers, resolveLaunchCommand } from "./nodes.js";
 import { ProgramError } from "./installed-program.js";
 
 export interface ChosenPrograms {
   /** Starts the chosen programs. */
   readonly definition: DatabaseDefinition;
   readonly image: ContainerImage | null;
+  /** For the user: where the programs of containers come from. */
+  readonly notes?: readonly string[];
 }
 
 /** Distributions install some servers where ordinary users do not look. */
@@ -30,6 +34,11 @@ export async function choosePrograms(
       throw new ProgramError(`${bin} is not a directory with programs`);
     preferProgramsIn(resolve(bin));
   }
+  if (hasContainers(definition) && attach === undefined) {
+    if (name !== undefined)
+      throw new ProgramError(`${name}: the containers of ${definition.name} have their own images`);
+    return { ...(await prepareContainers(definition, say)), image: null };
+  }
   if (bin !== undefined || name === undefined || attach !== undefined) return { definition, image: null };
   const image = await openImage(name, say);
   return { definition: startFromImage(definition, image), image };
@@ -44,7 +53,8 @@ function preferProgramsIn(dir: string): void {
 
 function startFromImage(definition: DatabaseDefinition, image: ContainerImage): DatabaseDefinition {
   const { name, start, programs, version } = definition;
-  const commands = programs?.map(({ command }) => command) ?? (typeof start === "object" ? [start.command] : []);
+  const commands =
+    programs?.map(({ command }) => command) ?? (typeof start === "object" ? [start.command ?? []].flat() : []);
   if (commands.length === 0)
     throw new ProgramError(`${image.name}: the definition of ${name} does not list its programs (expected programs)`);
   // Scripts look up the listed programs on PATH. A start command may be a shell, which kvtest needs too.
@@ -58,6 +68,10 @@ function startFromImage(definition: DatabaseDefinition, image: ContainerImage): 
   const versionScript = version === undefined ? null : writeScript(image, "start", printVersion);
   return {
     ...definition,
+    // `start` below has their commands.
+    nodes:
+      definition.nodes &&
+      Object.fromEntries(Object.entries(definition.nodes).map(([key, node]) => [key, { ...node, start: undefined }])),
     version: versionScript === null ? undefined : [versionScript, ...args],
     start: (node) => {
       const launch = resolveLaunchCommand(definition, node);

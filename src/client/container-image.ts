@@ -8,18 +8,19 @@
  * An image is untrusted: its links, permissions and environment must not affect anything outside of it.
  */
 
-import { randomUUID } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import { chmodSync, existsSync, lstatSync, mkdirSync, readlinkSync, renameSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { execa } from "execa";
 import { AS_USER, canChangeUser } from "../../nemesis/host/privileges.js";
 import { findExecutable, runAtEnd } from "../../nemesis/index.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { listProgramFolders, ProgramError } from "./installed-program.js";
+import { type Build, type ImageConfig, locateDockerfile, readTcpPorts } from "./dockerfile.js";
 import { quoteArgument } from "./quote-argument.js";
 
-export interface ContainerImage {
+export interface ContainerImage extends ImageConfig {
   /** As the user named it. */
   readonly name: string;
   /** Identifies its content: 64 hexadecimal digits. */
@@ -32,6 +33,8 @@ export interface ContainerImage {
   readonly root: string;
 }
 
+export const locateCache = (): string => join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "kvtest");
+
 /** In the order of preference. */
 export const CONTAINER_ENGINES = ["docker", "podman"];
 /** Names of processor architectures in images, where Node.js has another one. */
@@ -41,25 +44,68 @@ const ARCHITECTURES: { readonly [name: string]: string } = { x64: "amd64", ppc64
 const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 const IMAGES_VARIABLE = "KVTEST_IMAGES";
-// Written by `exportImages`.
-const inherited = JSON.parse(process.env[IMAGES_VARIABLE] ?? "[]") as readonly ContainerImage[];
-const opened = new Map(inherited.map((image) => [image.name, image]));
+/** By what was asked for: the image, or why there is none. Written by `exportImages`. */
+const opened = new Map(
+  JSON.parse(process.env[IMAGES_VARIABLE] ?? "[]") as readonly [string, ContainerImage | string][],
+);
 
-/** The environment with which another process of kvtest needs no container engine for the images that are open. */
+/** The environment with which another process of kvtest needs no container engine for the images that were asked for. */
 export const exportImages = (): { readonly [name: string]: string } => ({
-  [IMAGES_VARIABLE]: JSON.stringify([...opened.values()]),
+  [IMAGES_VARIABLE]: JSON.stringify([...opened]),
 });
 
-/** Pulls the image if necessary. `say` is called before anything that can take long. @throws ProgramError */
-export async function openImage(name: string, say: (text: string) => void): Promise<ContainerImage> {
-  const image = opened.get(name) ?? (await copyImage(name, say));
-  opened.set(name, image);
+async function openOnce(key: string, open: () => Promise<ContainerImage>): Promise<ContainerImage> {
+  const image =
+    opened.get(key) ??
+    (await open().catch((error: unknown) => {
+      if (error instanceof ProgramError) return error.message;
+      throw error;
+    }));
+  opened.set(key, image);
+  if (typeof image === "string") throw new ProgramError(image);
   return image;
 }
 
-async function copyImage(name: string, say: (text: string) => void): Promise<ContainerImage> {
+/** Pulls the image if necessary. `say` is called before anything that can take long. @throws ProgramError */
+export const openImage = (name: string, say: (text: string) => void): Promise<ContainerImage> =>
+  openOnce(name, () => copyImage(name, say));
+
+/** The same for the image of a Dockerfile. The engine keeps the latest one, as kvtest-build:ID. */
+export const buildImage = (build: Build, say: (text: string) => void): Promise<ContainerImage> => {
+  const id = createHash("sha256").update(JSON.stringify(build)).digest("hex").slice(0, 16);
+  return openOnce(id, async () => {
+    const [file, tag] = [relative(".", locateDockerfile(build)), `localhost/kvtest-build:${id}`];
+    const target = build.target === undefined ? [] : ["--target", build.target];
+    const args = Object.entries(build.args ?? {}).flatMap((pair) => ["--build-arg", pair.join("=")]);
+    const problems: string[] = [];
+    for (const engine of requireEngines(file)) {
+      say(`building ${file} with ${engine}`);
+      const words = [
+        "build",
+        "--force-rm",
+        "--tag",
+        tag,
+        "--file",
+        locateDockerfile(build),
+        ...target,
+        ...args,
+        build.context,
+      ];
+      const problem = await execa(engine, words).then(() => null, quoteError);
+      if (problem === null) return copyImage(tag, say, [engine]);
+      problems.push(`${engine}: ${problem}`);
+    }
+    throw new ProgramError(problems.join("; "));
+  });
+};
+
+async function copyImage(
+  name: string,
+  say: (text: string) => void,
+  engines?: readonly string[],
+): Promise<ContainerImage> {
   if (process.platform !== "linux") throw new ProgramError(`${name}: the programs of container images require Linux`);
-  const { engine, Id, Architecture, Config } = await findImage(name, say);
+  const { engine, Id, Architecture, Config } = await findImage(name, say, engines ?? requireEngines(name));
   const architecture = ARCHITECTURES[process.arch] ?? process.arch;
   if (Architecture !== architecture)
     throw new ProgramError(`${name} is an image for ${Architecture}, but this machine is ${architecture}`);
@@ -69,7 +115,7 @@ async function copyImage(name: string, say: (text: string) => void): Promise<Con
     throw new ProgramError(`programs of container images require user namespaces: ${quoteError(error)}`);
   }
   const id = Id.replace(/^sha256:/, "");
-  const images = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "kvtest", "images");
+  const images = join(locateCache(), "images");
   mkdirSync(images, { recursive: true });
   // The files of an image are made readable for the user of its programs, but they may be confidential.
   chmodSync(images, 0o700);
@@ -85,7 +131,17 @@ async function copyImage(name: string, say: (text: string) => void): Promise<Con
     return [text.slice(0, at), text.slice(at + 1)] as const;
   });
   const { PATH: path = DEFAULT_PATH, ...env } = Object.fromEntries(variables.filter(isHarmless));
-  return { name, id, env, path: path.split(":"), root };
+  return {
+    name,
+    id,
+    env,
+    path: path.split(":"),
+    root,
+    workdir: Config.WorkingDir || "/",
+    entrypoint: Config.Entrypoint ?? [],
+    cmd: Config.Cmd ?? [],
+    exposed: readTcpPorts(Object.keys(Config.ExposedPorts ?? {})),
+  };
 }
 
 const dropRoot = (): readonly string[] => (canChangeUser() ? AS_USER : []);
@@ -103,15 +159,20 @@ const isHarmless = ([name, value]: readonly [string, string]): boolean =>
 interface InspectedImage {
   readonly Id: string;
   readonly Architecture: string;
-  readonly Config: { readonly Env?: readonly string[] | null };
+  readonly Config: {
+    readonly Env?: readonly string[] | null;
+    readonly WorkingDir?: string;
+    readonly Entrypoint?: readonly string[] | null;
+    readonly Cmd?: readonly string[] | null;
+    readonly ExposedPorts?: object | null;
+  };
 }
 
 async function findImage(
   name: string,
   say: (text: string) => void,
+  engines: readonly string[],
 ): Promise<InspectedImage & { readonly engine: string }> {
-  const engines = CONTAINER_ENGINES.filter((engine) => findExecutable(engine) !== null);
-  if (engines.length === 0) throw new ProgramError(`${name}: container images require docker or podman`);
   const inspect = async (engine: string) => {
     const { stdout } = await execa(engine, ["image", "inspect", name]);
     const [image] = JSON.parse(stdout) as readonly [InspectedImage];
@@ -134,11 +195,17 @@ async function findImage(
   throw new ProgramError(`${name} cannot be pulled: ${problems.join("; ")}`);
 }
 
+function requireEngines(name: string): readonly string[] {
+  const engines = CONTAINER_ENGINES.filter((engine) => findExecutable(engine) !== null);
+  if (engines.length === 0) throw new ProgramError(`${name}: container images require docker or podman`);
+  return engines;
+}
+
 /** The line that says why a program failed. */
 function quoteError(error: unknown): string {
   const printed = error instanceof Error && "stderr" in error ? String(error.stderr).trim() : "";
   const lines = (printed || errorMessage(error)).split("\n");
-  return lines.find((line) => /^(?:Error|tar:)/.test(line)) ?? lines.at(-1) ?? "";
+  return lines.find((line) => /^(?:Error|ERROR|tar:)/.test(line)) ?? lines.at(-1) ?? "";
 }
 
 /** Folders whose contents do not come from the image. */

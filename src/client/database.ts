@@ -5,6 +5,7 @@
 
 import type { Address, Endpoint } from "../core/endpoint.js";
 import type { NetworkKind } from "./network.js";
+import type { LaunchTemplate, NodeDefinition } from "./nodes.js";
 import { type ClientWith, type DatabaseClient, fillTemplate } from "./database-client.js";
 import { createHttpClient, type HttpTemplate } from "./http-template.js";
 import type { RequiredProgram } from "./installed-program.js";
@@ -32,10 +33,14 @@ export interface NodeSpec {
   readonly host: string;
   /** The node must listen on this port, also after a restart. */
   readonly port: number;
+  /** Its further ports, by the names in `ports` of the definition. */
+  readonly ports?: { readonly [name: string]: number };
+  /** It has been ready before. */
+  readonly isRestart?: boolean;
   /** The node's own directory. It exists before the first start and is kept across restarts. */
   readonly dataDir: string;
   /** Addresses of the other nodes as seen from this one. They are links, so that the nodes can be partitioned. */
-  readonly peers: readonly (Address & { readonly name: string })[];
+  readonly peers: readonly (Address & Pick<NodeSpec, "name" | "ports">)[];
   /** The node joins a running cluster, to which `membership.add` has added it. `peers` are its other members. */
   readonly isJoining?: boolean;
 }
@@ -48,17 +53,6 @@ export interface LaunchCommand {
   readonly env?: { readonly [name: string]: string };
   /** Default: the directory of the suite file. */
   readonly cwd?: string;
-}
-
-/**
- * A launch command as a template. `args` and `env` may contain {name} {index} {host} {port} {data} {peers}. {peers} is
- * `peer` for each of the other nodes, joined by `separator`.
- */
-export interface LaunchTemplate extends LaunchCommand {
-  /** Default "{name}={host}:{port}". */
-  readonly peer?: string;
-  /** Default ",". */
-  readonly separator?: string;
 }
 
 /** A node is ready when it accepts a TCP connection, answers a GET with a status below 400, or the function returns true. */
@@ -127,8 +121,18 @@ export interface Membership {
 export interface DatabaseDefinition<F extends string = never> {
   /** Shown in reports. */
   readonly name: string;
-  /** How kvtest starts a node. Not needed with `attach`. */
+  /** How kvtest starts a node. Not needed with `attach` or `compose`. */
   readonly start?: LaunchTemplate | ((node: NodeSpec) => LaunchCommand);
+  /** A Compose file, relative to the definition. Its services become `nodes`. `programs`: see `Container`. */
+  readonly compose?: string | { readonly file: string; readonly programs?: "image" | "machine" };
+  /** The nodes by name, with what differs between them. With `compose`: corrections. Default: n1, n2, ... */
+  readonly nodes?: { readonly [name: string]: NodeDefinition };
+  /** The port on which a node listens for clients, if it cannot be told one with {port}. */
+  readonly port?: number;
+  /** Names of further ports that each node gets, for {ports.NAME}. */
+  readonly ports?: readonly string[];
+  /** The defaults of settings for `--set`. A setting fills {NAME} in templates; if there is none, it is a variable of the nodes. */
+  readonly settings?: { readonly [name: string]: string | number | boolean };
   /** Default "tcp". */
   readonly ready?: ReadyCheck;
   /** How long a node may take to become ready, ms. Default 15000. */
@@ -150,8 +154,8 @@ export interface DatabaseDefinition<F extends string = never> {
   readonly closed?: { readonly ports?: readonly number[]; readonly hasPassword?: boolean };
   /** Default: only faults in the files of a stopped node. */
   readonly hardware?: HardwareFaultConfig;
-  /** Returns the name of the current leader, so that faults can target it. */
-  readonly leader?: (nodes: readonly NamedAddress[]) => Promise<string | null>;
+  /** Returns the name of the current leader, so that faults can target it. A name: the leader is fixed. */
+  readonly leader?: string | ((nodes: readonly NamedAddress[]) => Promise<string | null>);
   /** For the fault `remove`. It is retried until `list` shows the change. */
   readonly membership?: Membership;
   /** Test this running cluster instead of starting one. */
@@ -190,6 +194,8 @@ export interface DatabaseDefinition<F extends string = never> {
   readonly promises?: Promises;
   /** Take the programs from this container image, such as "postgres:17". */
   readonly image?: string;
+  /** For the user: what kvtest guessed in the Compose file, and what it does not honour. Set by kvtest. */
+  readonly notes?: readonly string[];
   /** Take the programs from this directory, before PATH. Set by `--db-bin`. */
   readonly bin?: string;
   /** Programs that `start` runs, which must be installed or in the image. Checked before anything starts. */
@@ -214,8 +220,7 @@ interface DatabaseSetting {
 }
 
 /**
- * A database with settings, which `--set name=value` changes. Settings may be read from the directory of a run, which is
- * untrusted, so only listed values are accepted.
+ * A database whose definition is a function of settings, which `--set name=value` changes. Only listed values are accepted.
  */
 export interface ConfigurableDatabase {
   readonly settings: { readonly [name: string]: DatabaseSetting };
@@ -264,50 +269,4 @@ export function supportsOperation(database: DatabaseDefinition, method: string):
   const isSupported = typeof Reflect.get(client, method) === "function";
   client.close?.();
   return isSupported;
-}
-
-const DAEMON_CLIENT =
-  /(?:^|[\s/;&|(])((?:docker(?:-compose)?|nerdctl|kubectl|systemctl|service)\s(?:[^;&|]*\s)?(?:run|start|restart|up|exec|apply))\b/;
-
-/**
- * Explains why a launch command cannot be used because it only asks a daemon to start the database; null if it does not.
- * The processes would then belong to the daemon.
- */
-export function explainDaemonClient({ command, args = [] }: LaunchCommand): string | null {
-  const client = DAEMON_CLIENT.exec([command, ...args].join(" "))?.[1];
-  return client === undefined
-    ? null
-    : `"${client}" asks a daemon to start the database, so kvtest could not kill, pause or stop it ` +
-        "(expected the database program itself, for example redis-server --port {port}; `image` takes it from a container image)";
-}
-
-/** The command that starts a node, with its template filled in. @throws if it asks a daemon to start the node */
-export function resolveLaunchCommand(database: DatabaseDefinition, node: NodeSpec): LaunchCommand {
-  const launch = fillLaunchTemplate(database, node);
-  const problem = explainDaemonClient(launch);
-  if (problem !== null) throw new Error(`invalid start command of ${database.name}: ${problem}`);
-  return launch;
-}
-
-function fillLaunchTemplate({ name, start }: DatabaseDefinition, node: NodeSpec): LaunchCommand {
-  if (start === undefined) throw new Error(`no start command for ${name}`);
-  if (typeof start === "function") return start(node);
-  const peer = start.peer ?? "{name}={host}:{port}";
-  const values = {
-    name: node.name,
-    index: String(node.index),
-    host: node.host,
-    port: String(node.port),
-    data: node.dataDir,
-    peers: node.peers
-      .map(({ name, host, port }) => fillTemplate(peer, { name, host, port: String(port) }))
-      .join(start.separator ?? ","),
-  };
-  const env = Object.entries(start.env ?? {}).map(([name, value]) => [name, fillTemplate(value, values)] as const);
-  return {
-    command: fillTemplate(start.command, values),
-    args: (start.args ?? []).map((arg) => fillTemplate(arg, values)),
-    env: Object.fromEntries(env),
-    ...(start.cwd === undefined ? {} : { cwd: start.cwd }),
-  };
 }

@@ -37,7 +37,12 @@ export class AttachedCluster implements TestCluster {
     const { leader } = database;
     this.system = {
       targets: nodes.map((node) => this.#createTarget(node)),
-      ...(leader === undefined ? {} : { leader: () => runForeignCode(ignoreLaterErrors, () => leader(nodes)) }),
+      ...(leader === undefined
+        ? {}
+        : {
+            leader: () =>
+              runForeignCode(ignoreLaterErrors, async () => (typeof leader === "string" ? leader : leader(nodes))),
+          }),
     };
   }
 

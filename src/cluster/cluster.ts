@@ -4,6 +4,7 @@
  */
 
 import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
 import { join, resolve } from "node:path";
 import type { Duplex } from "node:stream";
 import {
@@ -20,6 +21,7 @@ import {
 } from "../../nemesis/index.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
 import type { DatabaseDefinition, NodeSpec } from "../client/database.js";
+import { listNodes as listByRole } from "../client/nodes.js";
 import type { TestCluster } from "../client/test-cluster.js";
 import { type DatacenterConfig, distanceBetween } from "../config/datacenters.js";
 import type { NodeHardware } from "./node-hardware.js";
@@ -38,6 +40,9 @@ const UNKNOWN_ADDRESS: Address = { host: "127.0.0.1", port: 0 };
 
 /** What data centres need of the network. */
 const DISTANCE: Fault = { f: "delay", links: [], latencyMs: 0 };
+
+/** How long a node waits for those in its `soonAfter`. */
+const HEAD_START_MS = 5_000;
 
 export interface ClusterOptions {
   readonly nodes: readonly string[];
@@ -67,7 +72,9 @@ export interface ExternalClusterOptions extends ClusterOptions {
 }
 
 export class Cluster implements TestCluster {
+  /** Without the helpers. */
   readonly nodes: readonly ClusterNode[];
+  readonly #all: readonly ClusterNode[];
   readonly #network: ClusterNetwork;
   /** The host of each node. */
   readonly #hosts: readonly Host[];
@@ -83,14 +90,16 @@ export class Cluster implements TestCluster {
     program: NodeProgram,
     dir: string,
   ) {
-    this.nodes = nodes;
+    this.#all = nodes;
+    this.nodes = nodes.filter(({ definition: { role } }) => role !== "helper" && role !== "task");
     this.#dir = dir;
     this.#network = network;
     this.#hosts = hosts;
     this.#program = program;
   }
 
-  static start(options: ExternalClusterOptions): Promise<Cluster> {
+  static start(given: ExternalClusterOptions): Promise<Cluster> {
+    const options = { ...given, nodes: [...given.nodes, ...listByRole(given.database, "helper", "task")] };
     const hosts = listHosts(options);
     let cluster: Cluster | null = null;
     const addresses = () =>
@@ -98,6 +107,7 @@ export class Cluster implements TestCluster {
     const { database, cwd, dir, seed, faults = [] } = options;
     const program = createExternalProgram({
       database,
+      nodes: options.nodes,
       cwd,
       dir,
       seed,
@@ -118,7 +128,7 @@ export class Cluster implements TestCluster {
     });
   }
 
-  /** Starts all nodes concurrently. Resolves when all are ready. If one fails, stops all of them and throws. */
+  /** Starts each node as soon as it may. Resolves when all are ready. If one fails, stops all of them and throws. */
   static async launch(
     options: ClusterOptions,
     hosts: readonly Host[],
@@ -130,6 +140,7 @@ export class Cluster implements TestCluster {
     const ports = await program.ports(names.length);
     const network = await openClusterNetwork(networkKind, {
       nodes: names,
+      hostNames: names.map((name) => program.describeNode?.(name).hostNames ?? []),
       framing,
       unixSockets,
       closed: program.closed,
@@ -181,13 +192,8 @@ export class Cluster implements TestCluster {
     });
     const cluster = new Cluster(nodes, network, hosts, program, dir);
     onCreated(cluster);
-    const started = await Promise.allSettled(nodes.map((node) => node.start()));
-    const failed = started.find((result) => result.status === "rejected");
-    if (failed?.status === "rejected") {
-      await cluster.stop();
-      throw failed.reason;
-    }
     try {
+      await cluster.#startInOrder();
       await cluster.#awaitFormed();
       await program.prepare?.();
       await Promise.all(hardware.map(async ([, opened]) => opened.formed?.()));
@@ -196,6 +202,24 @@ export class Cluster implements TestCluster {
       throw error;
     }
     return cluster;
+  }
+
+  async #startInOrder(): Promise<void> {
+    const starts = new Map<string, { readonly begun: Promise<unknown>; readonly ready: Promise<void> }>();
+    const start = (name: string): { readonly begun: Promise<unknown>; readonly ready: Promise<void> } => {
+      const known = starts.get(name);
+      if (known !== undefined) return known;
+      const node = this.#nodeNamed(name);
+      const { after = [], soonAfter = [] } = node.definition;
+      const headStarts = soonAfter
+        .map(start)
+        .map(({ begun, ready }) => Promise.race([ready, begun.then(() => sleep(HEAD_START_MS, null, { ref: false }))]));
+      const begun = Promise.all([...after.map((other) => start(other).ready), ...headStarts]);
+      const ready = begun.then(() => (this.#stopped === null ? node.startFirst() : undefined));
+      starts.set(name, { begun, ready });
+      return { begun, ready };
+    };
+    await Promise.all(this.#all.map(({ name }) => start(name).ready));
   }
 
   async #awaitFormed(): Promise<void> {
@@ -210,15 +234,15 @@ export class Cluster implements TestCluster {
   /** Whether the node answers requests now. Never rejects. */
   isResponding(node: string, timeoutMs: number): Promise<boolean> {
     return this.#program.isReady(
-      { nodeAddress: this.directAddressOf(node), clientAddress: this.addressOf(node) },
+      { name: node, nodeAddress: this.directAddressOf(node), clientAddress: this.addressOf(node) },
       timeoutMs,
     );
   }
 
   watchExits(onExit: (exit: NodeExit) => void): () => void {
-    for (const node of this.nodes) node.onUnexpectedExit = onExit;
+    for (const node of this.#all) node.onUnexpectedExit = onExit;
     return () => {
-      for (const node of this.nodes) node.onUnexpectedExit = null;
+      for (const node of this.#all) node.onUnexpectedExit = null;
     };
   }
 
@@ -328,7 +352,7 @@ export class Cluster implements TestCluster {
   }
 
   #nodeNamed(name: string): ClusterNode {
-    const node = this.nodes.find((one) => one.name === name);
+    const node = this.#all.find((one) => one.name === name);
     if (node === undefined) throw new Error(`no node ${name}`);
     return node;
   }
@@ -362,8 +386,8 @@ export class Cluster implements TestCluster {
   }
 
   async #stop(): Promise<void> {
-    const killed = await Promise.allSettled(this.nodes.map((node) => node.kill()));
-    const hardware = await Promise.allSettled(this.nodes.map((node) => node.hardware.close()));
+    const killed = await Promise.allSettled(this.#all.map((node) => node.stop()));
+    const hardware = await Promise.allSettled(this.#all.map((node) => node.hardware.close()));
     const logs = await Promise.allSettled(this.#hosts.map((host) => host.saveLogs(this.#dir)));
     const results = [...killed, ...hardware, ...logs, ...(await Promise.allSettled([this.#network.close()]))];
     await Promise.all(this.#hosts.map((host) => host.close()));

@@ -9,9 +9,9 @@ import {
   type Membership,
   type NamedAddress,
   type NodeSpec,
-  resolveLaunchCommand,
   type ReadyCheck,
 } from "../client/database.js";
+import { resolveLaunchCommand, resolveNode } from "../client/nodes.js";
 import { runForeignCode } from "../client/foreign-code.js";
 import { findFreePorts } from "./free-ports.js";
 import { openExternalHardware } from "./external-hardware.js";
@@ -26,6 +26,8 @@ const CHANGE_INTERVAL_MS = 100;
 
 interface ExternalProgramOptions {
   readonly database: DatabaseDefinition;
+  /** With the helpers. */
+  readonly nodes: readonly string[];
   /** Working directory of the nodes, unless the database definition has one. */
   readonly cwd: string;
   /** The run directory. */
@@ -39,13 +41,14 @@ interface ExternalProgramOptions {
 
 export function createExternalProgram({
   database,
+  nodes,
   cwd,
   dir,
   seed,
   faultKinds,
   addresses,
 }: ExternalProgramOptions): NodeProgram {
-  const { leader, formed, prepare, maintain, membership, ready = "tcp", hardware: config = {} } = database;
+  const { leader, formed, prepare, maintain, membership, hardware: config = {} } = database;
   // Images are untrusted.
   const withoutRoot = database.closed !== undefined || (database.image !== undefined && database.bin === undefined);
   /** By node that has joined again: the members at that time. */
@@ -55,19 +58,37 @@ export function createExternalProgram({
     if (members === undefined) return spec;
     return { ...spec, isJoining: true, peers: spec.peers.filter(({ name }) => members.includes(name)) };
   };
+  const namedPorts = new Map<string, NodeSpec["ports"]>();
+  const addPorts = <T extends NamedAddress>(node: T): T => ({ ...node, ports: namedPorts.get(node.name) });
   return {
-    launch: (spec) => ({ cwd, ...resolveLaunchCommand(database, join(spec)), withoutRoot }),
+    launch: (spec, earlier) => {
+      const node = join({ ...addPorts(spec), peers: spec.peers.map(addPorts), isRestart: earlier !== null });
+      return { cwd, ...resolveLaunchCommand(database, node), withoutRoot };
+    },
     closed: database.closed,
-    exits: database,
+    describeNode: (name) => ({ ...resolveNode(database, name), mayExit: database.mayExit }),
     expectsLoopback: database.network !== "namespaces",
     readyBy: "polling",
     readyTimeoutMs: database.readyWithinMs ?? READY_TIMEOUT_MS,
     // A link accepts connections even when its node is down, so the node is asked directly.
-    isReady: ({ nodeAddress }, timeoutMs) => isReady(ready, nodeAddress, timeoutMs),
-    ports: findFreePorts,
+    isReady: async ({ name, nodeAddress }, timeoutMs) => {
+      const { role, port, ready } = resolveNode(database, name);
+      const listens = role !== "helper" || (port ?? ready) !== undefined;
+      return !listens || isReady(ready ?? "tcp", nodeAddress, timeoutMs);
+    },
+    ports: async (count) => {
+      const { ports: names = [] } = database;
+      const free = [...(await findFreePorts(count * (1 + names.length)))];
+      for (const node of nodes) namedPorts.set(node, Object.fromEntries(names.map((name) => [name, free.pop()!])));
+      return nodes.map((node, i) => resolveNode(database, node).port ?? free[i]!);
+    },
     framing: null,
     openHardware: (spec, options) => openExternalHardware({ ...options, spec, config, faultKinds, dir, seed }),
-    leader: leader === undefined ? null : () => runForeignCode(ignoreLaterErrors, () => leader(addresses())),
+    leader:
+      leader === undefined
+        ? null
+        : async () =>
+            typeof leader === "string" ? leader : runForeignCode(ignoreLaterErrors, () => leader(addresses())),
     ...(formed === undefined
       ? {}
       : { isFormed: () => answersTrue(() => formed(addresses()), FORMED_REQUEST_TIMEOUT_MS) }),

@@ -44,6 +44,8 @@ export interface ClusterNetwork {
 
 interface ClusterNetworkOptions {
   readonly nodes: readonly string[];
+  /** For each node, its further names in a namespace. Default: none. */
+  readonly hostNames?: readonly (readonly string[])[];
   readonly framing: Framing | null;
   /** Whether the nodes can listen on and connect to Unix sockets. Links then offer them too. */
   readonly unixSockets: boolean;
@@ -93,7 +95,12 @@ async function openLinkNetwork({
   };
 }
 
-async function openNamespaceNetwork({ nodes, faults, loopbackPorts }: ClusterNetworkOptions): Promise<ClusterNetwork> {
+async function openNamespaceNetwork({
+  nodes,
+  hostNames,
+  faults,
+  loopbackPorts,
+}: ClusterNetworkOptions): Promise<ClusterNetwork> {
   const network = await openNamespaces({ nodes, faults, loopbackPorts, isPrivate: HAS_PRIVATE_NETWORK }).catch(
     (error: unknown) => {
       const hint = "a program gets the right to it with: unshare -Urn PROGRAM";
@@ -103,7 +110,9 @@ async function openNamespaceNetwork({ nodes, faults, loopbackPorts }: ClusterNet
     },
   );
   const { links } = network;
-  const hosts = nodes.map((node) => `${network.hostOf(node)} ${node}`).join("\n");
+  const hosts = nodes
+    .map((node, i) => [network.hostOf(node), ...new Set([node, ...(hostNames?.[i] ?? [])])].join(" "))
+    .join("\n");
   return {
     faults: network.faults,
     hostOf: (node) => network.hostOf(node),

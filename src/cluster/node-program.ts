@@ -3,6 +3,7 @@
 import type { Framing, System } from "../../nemesis/index.js";
 import type { Address } from "../core/endpoint.js";
 import type { DatabaseDefinition, LaunchCommand, NodeSpec } from "../client/database.js";
+import type { NodeDefinition } from "../client/nodes.js";
 import type { NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
 import type { NodeLaunch, ReadyLine } from "./local-host.js";
 
@@ -15,10 +16,13 @@ export interface NodeProgram {
   /** How to detect that a node is ready: it prints a ready line on stdout, or `isReady` is polled. */
   readonly readyBy: "ready line" | "polling";
   readonly readyTimeoutMs: number;
-  /** Default: a node must not exit by itself. */
-  readonly exits?: Pick<DatabaseDefinition, "mayExit" | "restart">;
+  /** Default: a replica that starts at once and must not exit by itself. */
+  describeNode?(name: string): NodeDefinition & Pick<DatabaseDefinition, "mayExit">;
   /** Whether the node answers. `nodeAddress` is its own port, `clientAddress` the link that clients use. Never rejects. */
-  isReady(at: { readonly nodeAddress: Address; readonly clientAddress: Address }, timeoutMs: number): Promise<boolean>;
+  isReady(
+    at: { readonly name: string; readonly nodeAddress: Address; readonly clientAddress: Address },
+    timeoutMs: number,
+  ): Promise<boolean>;
   /** The ports that the nodes will listen on; 0: the node chooses one and reports it in its ready line. */
   ports(count: number): Promise<readonly number[]>;
   /** How the byte stream between nodes is divided into messages; null: unknown, so single messages cannot be lost or recorded. */

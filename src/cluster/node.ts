@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ProcessState, ProcessTarget } from "../../nemesis/index.js";
 import type { Address } from "../core/endpoint.js";
 import { hideSecrets } from "../client/secrets.js";
+import { findMissingDependency } from "../client/container.js";
 import type { NodeSpec } from "../client/database.js";
 import type { ReadyLine } from "./local-host.js";
 import type { NodeHardware } from "./node-hardware.js";
@@ -66,19 +67,31 @@ export const describeStatus = ({ code, signal }: ExitStatus): string =>
 /** The program of a node did not start, which is not a defect of kvtest. */
 export class NodeStartError extends Error {}
 
+/** A node ended before it was ready, and may do better the next time. */
+class EarlyExit extends NodeStartError {
+  readonly status: ExitStatus;
+
+  constructor(message: string, status: ExitStatus) {
+    super(message);
+    this.status = status;
+  }
+}
+
 export class ClusterNode {
   readonly name: string;
   readonly #options: ClusterNodeOptions;
+  readonly definition: ReturnType<NonNullable<NodeProgram["describeNode"]>>;
   readonly hardware: NodeHardware;
   /** Everything that runs for the node. */
   readonly processes: ProcessTarget;
   #pid: number | null = null;
   #ready: ReadyLine | null = null;
-  #exited: Promise<unknown> = Promise.resolve();
+  #exited: Promise<ExitStatus | null> = Promise.resolve(null);
   #spawned: Promise<number> = Promise.resolve(0);
   #started: Promise<ReadyLine> | null = null;
   /** stopping: kvtest ends the processes, or has ended them. */
   #state: "starting" | "running" | "stopping" = "stopping";
+  #isStopped = false;
   /** Where the output of the current process begins in the log. */
   #logFrom = 0;
   /** Why the node may exit, and until when (`performance.now`). */
@@ -89,6 +102,7 @@ export class ClusterNode {
   constructor(options: ClusterNodeOptions) {
     this.name = options.spec.name;
     this.#options = options;
+    this.definition = options.program.describeNode?.(this.name) ?? {};
     this.hardware = options.hardware;
     this.processes = options.runner.processes;
   }
@@ -109,6 +123,31 @@ export class ClusterNode {
       throw error;
     }));
     return started;
+  }
+
+  /**
+   * The first start. A node with `restart` may end a few times, for example until others are up. Resolves when a task has
+   * ended.
+   */
+  async startFirst(): Promise<void> {
+    const untilMs = performance.now() + this.#options.program.readyTimeoutMs;
+    for (;;) {
+      try {
+        return void (await this.start());
+      } catch (error) {
+        if (!(error instanceof EarlyExit)) throw error;
+        if (this.definition.role === "task" && error.status.code === 0) return;
+        if (this.definition.restart !== true || performance.now() > untilMs) throw error;
+        await sleep(RESTART_DELAY_MS);
+        if (this.#isStopped) throw error;
+      }
+    }
+  }
+
+  /** Kills it for good. */
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    return this.kill();
   }
 
   /** Exits within this time are correct behaviour. */
@@ -136,7 +175,7 @@ export class ClusterNode {
     return ready;
   }
 
-  async #awaitEnd(pid: number): Promise<void> {
+  async #awaitEnd(pid: number): Promise<ExitStatus> {
     const { hardware, runner, onExit } = this.#options;
     const status = await runner.awaitEnd();
     hardware.processEnded(pid);
@@ -144,10 +183,11 @@ export class ClusterNode {
     onExit();
     const state = this.#state;
     this.#started = null;
-    if (state === "stopping") return;
+    if (state === "stopping") return status;
     const log = readLogEnd(this.#options.logFile, this.#logFrom);
     this.#report(state, describeStatus(status), this.#findAllowance(status, log));
-    if (state === "running" && this.#options.program.exits?.restart === true) void this.#restartLater();
+    if (state === "running" && this.definition.restart === true) void this.#restartLater();
+    return status;
   }
 
   #report(state: NodeExit["state"], status: string, allowed: string | null): void {
@@ -159,7 +199,7 @@ export class ClusterNode {
   #findAllowance(status: ExitStatus | null, log: readonly string[]): string | null {
     const [byFault] = [...this.#allowances].find(([, untilMs]) => performance.now() < untilMs) ?? [];
     if (byFault !== undefined || status === null) return byFault ?? null;
-    const { mayExit, restart = false } = this.#options.program.exits ?? {};
+    const { mayExit, restart = false } = this.definition;
     if (mayExit === undefined) return restart ? "its definition asks for restarts" : null;
     const { codes, log: text } = mayExit;
     const hasCode = codes === undefined || (status.code !== null && codes.includes(status.code));
@@ -220,10 +260,16 @@ export class ClusterNode {
       }, program.readyTimeoutMs);
       over.signal.addEventListener("abort", () => clearTimeout(late));
     });
-    const ended = this.#exited.then(() => {
-      throw failure("ended before it was ready");
+    const ended = this.#exited.then((status) => {
+      const missing = status?.code === 0 ? null : findMissingDependency(readLogEnd(logFile, this.#logFrom));
+      if (missing !== null) throw failure(`lacks ${missing}`);
+      throw new EarlyExit(
+        failure(this.definition.role === "task" ? "failed" : "ended before it was ready").message,
+        status!,
+      );
     });
     try {
+      if (this.definition.role === "task") return await Promise.race([timeout, ended]);
       return await Promise.race([readyLine ?? this.#pollUntilReady(pid, over.signal), timeout, ended]);
     } catch (error) {
       await this.kill();
@@ -243,7 +289,7 @@ export class ClusterNode {
     const nodeAddress = { host: spec.host, port: spec.port };
     for (;;) {
       // After the node has ended another program may answer on its port, so check the processes last.
-      const answers = await program.isReady({ nodeAddress, clientAddress }, POLL_TIMEOUT_MS);
+      const answers = await program.isReady({ name: this.name, nodeAddress, clientAddress }, POLL_TIMEOUT_MS);
       const isUp = answers && (await this.state()) !== "gone";
       if (answers && (await runner.hasForeignListener(nodeAddress)))
         throw new NodeStartError(

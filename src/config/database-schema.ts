@@ -1,13 +1,11 @@
 /** Validates definitions of databases that come from a file. The signatures of functions are checked by the compiler only. */
 
 import * as z from "zod";
-import {
-  type ConfigurableDatabase,
-  type DatabaseDefinition,
-  explainDaemonClient,
-  NODE_ACTIONS,
-} from "../client/database.js";
+import { type ConfigurableDatabase, type DatabaseDefinition, NODE_ACTIONS } from "../client/database.js";
 import { CLIENT_OPERATIONS } from "../client/program-client.js";
+import { explainDaemonClient, NODE_ROLES } from "../client/nodes.js";
+import { NODE_NAME } from "../../nemesis/system.js";
+import { RESERVED } from "./node-definitions.js";
 import { NETWORKS } from "../client/network.js";
 import { WORKLOAD_NAMES } from "../workload/workload.js";
 import { NODES_MAX, type ParseResult } from "./flags.js";
@@ -44,13 +42,20 @@ const hardware = z.strictObject({
     .exactOptional(),
   diskHits: reading.exactOptional(),
 });
+const word = z
+  .union([z.string(), z.number(), z.boolean()], 'expected text (a placeholder needs quotes: "{port}")')
+  .transform(String);
+const variables = z.record(z.string(), word);
 const launchTemplate = z
   .strictObject({
-    command: z.string().min(1),
-    args: z.array(z.union([z.string(), z.number()]).transform(String)).exactOptional(),
-    env: z.record(z.string(), z.union([z.string(), z.number()]).transform(String)).exactOptional(),
+    command: z.string().min(1).exactOptional(),
+    args: z.array(word).exactOptional(),
+    env: variables.exactOptional(),
+    firstArgs: z.array(word).exactOptional(),
+    firstEnv: variables.exactOptional(),
+    files: z.record(z.string().regex(/^\w[\w.-]*$/, "expected the name of a file"), z.string()).exactOptional(),
     cwd: z.string().exactOptional(),
-    peer: z.string().exactOptional(),
+    peer: z.union([z.string(), z.array(word)]).exactOptional(),
     separator: z.string().exactOptional(),
   })
   .superRefine((launch, context) => {
@@ -64,12 +69,76 @@ const clientProgram = z.strictObject({
   cwd: z.string().exactOptional(),
   operations: z.array(z.enum(CLIENT_OPERATIONS)).min(1).exactOptional(),
 });
+const port = z.int().min(1).max(65_535);
+const nodeName = z
+  .string()
+  .regex(NODE_NAME, "expected letters, digits and . - _")
+  .refine((name) => name !== "clients", "reserved name");
+const commonToNodes = {
+  // Not a union, whose error would not say which field is wrong.
+  start: z
+    .unknown()
+    .transform((start, context) => {
+      const { data, error } = (typeof start === "function" ? code : launchTemplate).safeParse(start);
+      for (const { path, message } of error?.issues ?? []) context.addIssue({ code: "custom", path, message });
+      return data;
+    })
+    .exactOptional(),
+  port: port.exactOptional(),
+  ready: z
+    .union([z.literal("tcp"), z.strictObject({ http: z.string().startsWith("/") }), code], {
+      error: 'expected "tcp", { http: "/path" } or a function',
+    })
+    .exactOptional(),
+  restart: z.boolean().exactOptional(),
+};
+const programs = z.enum(["image", "machine"]).exactOptional();
+const container = z.strictObject({
+  image: z.string().min(1).exactOptional(),
+  build: z
+    .strictObject({
+      context: z.string(),
+      dockerfile: z.string().exactOptional(),
+      target: z.string().exactOptional(),
+      args: variables.exactOptional(),
+    })
+    .exactOptional(),
+  volumes: z.record(z.string().startsWith("/"), z.string().nullable()).exactOptional(),
+  programs,
+});
+const node = z.preprocess(
+  (given) => given ?? {},
+  z.strictObject({
+    ...commonToNodes,
+    role: z.enum(NODE_ROLES).exactOptional(),
+    after: z.array(z.string()).exactOptional(),
+    soonAfter: z.array(z.string()).exactOptional(),
+    hostNames: z.array(nodeName).exactOptional(),
+    published: z.array(port).exactOptional(),
+    container: container.exactOptional(),
+  }),
+);
 const model = z.string().nullable().exactOptional();
 export const databaseDefinition = z
   .strictObject({
     name: z.string().min(1),
-    start: z
-      .union([launchTemplate, code], "expected { command, args, env, cwd, peer, separator } or a function")
+    ...commonToNodes,
+    compose: z
+      .union(
+        [z.string().min(1), z.strictObject({ file: z.string().min(1), programs })],
+        "expected a file, or { file, programs }",
+      )
+      .exactOptional(),
+    nodes: z.record(nodeName, node).exactOptional(),
+    ports: z.array(z.string().regex(/^[\w-]+$/, "expected a name such as raft")).exactOptional(),
+    settings: z
+      .record(
+        z
+          .string()
+          .regex(/^[\w-]+$/)
+          .refine((name) => !RESERVED.includes(name), "kvtest fills this placeholder itself"),
+        word,
+      )
       .exactOptional(),
     attach: z
       .strictObject({
@@ -78,11 +147,6 @@ export const databaseDefinition = z
           .min(1)
           .max(NODES_MAX),
         commands: z.partialRecord(z.enum(NODE_ACTIONS), z.string().min(1)).exactOptional(),
-      })
-      .exactOptional(),
-    ready: z
-      .union([z.literal("tcp"), z.strictObject({ http: z.string().startsWith("/") }), code], {
-        error: 'expected "tcp", { http: "/path" } or a function',
       })
       .exactOptional(),
     readyWithinMs: z.number().positive().exactOptional(),
@@ -105,7 +169,7 @@ export const databaseDefinition = z
         greet: z.string().startsWith("/").exactOptional(),
       })
       .exactOptional(),
-    leader: code.exactOptional(),
+    leader: z.union([z.string(), code], "expected the name of a node, or a function").exactOptional(),
     membership: z.strictObject({ list: code, remove: code, add: code }).exactOptional(),
     clientNodes: z
       .union([z.array(z.string()).min(1), z.literal("leader")], 'expected names of nodes, or "leader"')
@@ -116,7 +180,6 @@ export const databaseDefinition = z
         log: z.string().min(1).exactOptional(),
       })
       .exactOptional(),
-    restart: z.boolean().exactOptional(),
     formed: code.exactOptional(),
     prepare: code.exactOptional(),
     cleanUp: code.exactOptional(),
@@ -135,9 +198,9 @@ export const databaseDefinition = z
     run: z.record(z.string(), z.string()).exactOptional(),
     hardware: hardware.exactOptional(),
   })
-  .refine(({ start, attach }) => start !== undefined || attach !== undefined, {
+  .refine(({ start, attach, compose, nodes }) => (start ?? attach ?? compose ?? nodes) !== undefined, {
     path: ["start"],
-    error: "expected a command or a function, or attach for a cluster that runs already",
+    error: "expected a command or a function, compose for a Compose file, or attach for a cluster that runs already",
   })
   .refine(({ client, http }) => (client === undefined) !== (http === undefined), {
     error: "expected either client (a function or a program) or http (requests as data)",

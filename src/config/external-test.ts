@@ -7,6 +7,9 @@ import {
   NODE_ACTIONS,
   supportsOperation,
 } from "../client/database.js";
+import { hasContainers, listNodes, resolveNode } from "../client/nodes.js";
+import { hideSecrets } from "../client/secrets.js";
+import { expandDefinition, findNodeProblems, needsNamespaces } from "./node-definitions.js";
 import { CYCLE_WORKLOADS } from "../workload/cycles.js";
 import { isRegister, WORKLOAD_NAMES, type WorkloadName } from "../workload/workload.js";
 import { parseDatabase } from "./database-schema.js";
@@ -47,28 +50,48 @@ export function configureDatabase(
     ...set.flatMap((one) => one.split(",")),
     ...(isolation === undefined ? [] : [`isolation=${isolation}`]),
   ];
-  const settings = parseSettings(texts, "define" in database ? database.settings : {});
+  const isConfigurable = "define" in database;
+  const settings = isConfigurable ? parseSettings(texts, database.settings) : parseVariables(texts);
   if (!settings.ok) return settings;
   const repeated = findRepeatedNames("--node-command", flags.nodeCommand ?? []);
   if (repeated.length > 0) return { ok: false, problems: repeated };
   const attach = readAttachFlags(flags);
-  const definition = parseDatabase({
-    ...("define" in database ? database.define(settings.value) : database),
+  const parsed = parseDatabase({
+    ...(isConfigurable ? database.define(settings.value) : database),
     ...(attach === null ? {} : { attach }),
     ...(image === undefined ? {} : { image }),
   });
-  if (!definition.ok) return definition;
-  if ("define" in definition.value)
-    return { ok: false, problems: ["define must return a definition without settings"] };
+  if (!parsed.ok) return parsed;
+  if ("define" in parsed.value) return { ok: false, problems: ["define must return a definition without settings"] };
+  const expanded = expandDefinition(parsed.value, isConfigurable ? {} : settings.value, cwd ?? ".");
+  if (!expanded.ok) return expanded;
+  const { definition } = expanded.value;
+  const recorded = Object.entries(expanded.value.settings)
+    .filter(([name, value]) => Object.hasOwn(settings.value, name) || (value !== "" && PLAIN_VALUE.test(value)))
+    .map(([name, value]) => [name, hideSecrets(`${name}=${value}`).slice(name.length + 1, name.length + 101)] as const);
   return {
     ok: true,
     value: {
-      definition: bin === undefined ? definition.value : { ...definition.value, bin },
+      definition: bin === undefined ? definition : { ...definition, bin },
       isBuiltIn,
       cwd,
-      settings: "define" in database ? settings.value : null,
+      settings: isConfigurable ? settings.value : recorded.length === 0 ? null : Object.fromEntries(recorded),
     },
   };
+}
+
+/** A value that a shell or an interpreter cannot take for code, an option or a path. */
+export const PLAIN_VALUE = /^(?:\w[\w.+-]{0,99}|-[\d.]+|)$/;
+
+function parseVariables(texts: readonly string[]): ParseResult<{ readonly [name: string]: string }> {
+  const problems = [
+    ...findRepeatedNames("--set", texts),
+    ...texts
+      .filter((text) => !/^[\w.-]+=/.test(text))
+      .map((text) => invalidValue("--set", text, "expected NAME=VALUE")),
+  ];
+  const pairs = texts.map((text) => [text.slice(0, text.indexOf("=")), text.slice(text.indexOf("=") + 1)] as const);
+  return problems.length === 0 ? { ok: true, value: Object.fromEntries(pairs) } : { ok: false, problems };
 }
 
 /** Null without these flags. The result is validated with the definition. */
@@ -183,6 +206,9 @@ function parseExternalRunFlags(flags: RunFlags, database: ChosenDatabase, freshS
   } = readRunOptions(definition.run ?? {}, (name, problem) =>
     problems.push(`run.${name} of ${definition.name}: ${problem}`),
   );
+  const named =
+    attach === undefined && definition.nodes !== undefined ? listNodes(definition, "replica", "router") : null;
+  if (named !== null) problems.push(...findNamingConflicts(named, flags, definition));
   const parsed = parseRunFlags(
     {
       // Each host runs one node.
@@ -191,11 +217,22 @@ function parseExternalRunFlags(flags: RunFlags, database: ChosenDatabase, freshS
       ...(flags.nemesis !== undefined && flags.nemesis !== "none" && { nemesisInterval }),
       ...(isCycle && transactions !== null ? { consistency: transactions } : {}),
       ...own,
+      ...(named !== null && named.length > 0 && { nodes: String(named.length), nodeNames: named }),
     },
     freshSeed,
   );
   if (!parsed.ok) return { ok: false, problems: [...problems, ...parsed.problems] };
   const config = parsed.value;
+  problems.push(...findNodeProblems(definition, config.nodes));
+  const hasFixedPorts = config.nodes.some((node) => resolveNode(definition, node).port !== undefined);
+  if (
+    flags.hosts !== undefined &&
+    (hasFixedPorts ||
+      hasContainers(definition) ||
+      definition.ports !== undefined ||
+      listNodes(definition, "helper", "task").length > 0)
+  )
+    problems.push("--hosts cannot be combined with compose, port, ports or helpers in the definition");
   const unsupported = findUnsupportedWorkload(config.workload, definition);
   if (unsupported !== null) problems.push(unsupported);
   if (config.claims.includes("converges") && flags.claim !== undefined && !canReadState(definition, config.workload))
@@ -207,8 +244,8 @@ function parseExternalRunFlags(flags: RunFlags, database: ChosenDatabase, freshS
   if (unknownNodes.length > 0)
     problems.push(invalidValue("clientNodes", unknownNodes.join(","), `expected some of ${config.nodes.join(", ")}`));
   const chosen = (flags.network ?? defaults["network"]) === undefined ? undefined : (config.network ?? "links");
-  const network =
-    attach !== undefined ? "direct" : flags.hosts !== undefined ? "hosts" : (definition.network ?? chosen);
+  const required = needsNamespaces(definition, config.nodes) ? "namespaces" : definition.network;
+  const network = attach !== undefined ? "direct" : flags.hosts !== undefined ? "hosts" : (required ?? chosen);
   if (flags.network !== undefined && chosen !== network)
     problems.push(invalidValue("--network", flags.network, `${definition.name} requires ${network}`));
   if (problems.length > 0) return { ok: false, problems };
@@ -232,13 +269,29 @@ function parseExternalRunFlags(flags: RunFlags, database: ChosenDatabase, freshS
   return { ok: true, value: { ...value, claims: decidable(value.claims, definition, value) } };
 }
 
+/** `named`: the nodes that the definition names. */
+function findNamingConflicts(
+  named: readonly string[],
+  flags: RunFlags,
+  { name }: DatabaseDefinition,
+): readonly string[] {
+  if (named.length === 0) return [`${name} has no nodes to test (expected one with "role: replica")`];
+  return [
+    ...(flags.nodes === undefined || Number(flags.nodes) === named.length
+      ? []
+      : [invalidValue("--nodes", flags.nodes, `${name} has ${named.length}: ${named.join(", ")}`)]),
+    ...(flags.datacenters === undefined ? [] : ["--datacenters cannot be combined with named nodes"]),
+  ];
+}
+
 function describeProtocol({ definition, isBuiltIn, settings }: ChosenDatabase): ExternalProtocol {
   const { image, bin } = definition;
   const isFromImage = image !== undefined && bin === undefined;
   const { clock, disk } = definition.hardware ?? {};
+  const hasOwnFiles = isFromImage || hasContainers(definition);
   const hardware: ExternalHardware = {
-    ...(clock === undefined || isFromImage ? {} : { clock }),
-    ...(disk === undefined || (disk === "libfiu" && isFromImage) ? {} : { disk: disk === "libfiu" ? disk : "tmpfs" }),
+    ...(clock === undefined || hasOwnFiles ? {} : { clock }),
+    ...(disk === undefined || (disk === "libfiu" && hasOwnFiles) ? {} : { disk: disk === "libfiu" ? disk : "tmpfs" }),
   };
   return {
     mode: "external",

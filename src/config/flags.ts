@@ -132,7 +132,11 @@ export const DATABASE_OPTIONS = {
   },
 } as const satisfies OptionSpecs;
 
-export type ClusterFlags = Flags<typeof CLUSTER_OPTIONS> & ProtocolFlags;
+export type ClusterFlags = Flags<typeof CLUSTER_OPTIONS> &
+  ProtocolFlags & {
+    /** From the definition of a database. Default: n1, n2, ... */
+    readonly nodeNames?: readonly string[];
+  };
 
 export type RunFlags = ClusterFlags &
   WorkloadFlags &
@@ -239,7 +243,7 @@ function readClusterFlags(flags: ClusterFlags, freshSeed: number, problems: stri
   const seed = read("seed") ?? freshSeed;
   const fsync = readSettings(SHARED_SETTINGS, { flags, problems })("fsync");
   const protocol = readProtocolFlags(flags, { nodes: count, datacenters }, problems);
-  const nodes = Array.from({ length: count }, (_, i) => `n${i + 1}`);
+  const nodes = flags.nodeNames ?? Array.from({ length: count }, (_, i) => `n${i + 1}`);
   return {
     nodes,
     ...(datacenters === null ? {} : { datacenters }),

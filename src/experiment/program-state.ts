@@ -118,8 +118,8 @@ function listPrograms(
   const commands = [launch, typeof client === "object" ? client : null, ...programs].flatMap((one) => one ?? []);
   const from = resolve(cwd, launch?.cwd ?? ".");
   const named = commands.flatMap((one) => [
-    ...[one.command, ...(("args" in one && one.args) || [])].map((word) => resolve(from, word)),
-    (bin === undefined ? findProgram(one.command) : resolve(bin, one.command)) ?? "",
+    ...[one.command ?? "", ...(("args" in one && one.args) || [])].map((word) => resolve(from, word)),
+    (bin === undefined ? findProgram(one.command ?? "") : resolve(bin, one.command ?? "")) ?? "",
   ]);
   return [...named, ...files.map((file) => resolve(from, file))].filter(isFile);
 }

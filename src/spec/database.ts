@@ -7,13 +7,14 @@ import { toKebabCase } from "../../checker/base/text.js";
 import { dirname, extname, resolve } from "node:path";
 import type { DatabaseDefinition } from "../client/database.js";
 import type { TestConfig } from "../config/config.js";
-import { configureDatabase, type DatabaseFlags, REFERENCE_DB } from "../config/external-test.js";
+import { configureDatabase, type DatabaseFlags, PLAIN_VALUE, REFERENCE_DB } from "../config/external-test.js";
 import type { ParseResult } from "../config/flags.js";
 import { invalidValue } from "../config/invalid-value.js";
 import type { BuiltInDatabase } from "../database/built-in.js";
 import { DATABASES } from "../database/catalogue.js";
 import type { TestCode } from "../run/database.js";
 import { quoteArgument } from "../client/quote-argument.js";
+import { HIDDEN } from "../client/secrets.js";
 import { UsageError } from "../core/usage-error.js";
 import { findSuiteFile, readConfigFile } from "./config-file.js";
 import {
@@ -82,7 +83,12 @@ export async function findRecordedCode(
     return refuse(`${name} is not built in: name ${what}`);
   }
   const source = await findSource(named, ".");
-  const set = Object.entries(settings).map((setting) => setting.join("="));
+  // Secrets were not recorded. Other values may end up in a command, so they must not be code.
+  const recorded = Object.entries(settings).filter(([, value]) => value !== HIDDEN);
+  const [unsafe] = recorded.find(([, value]) => !PLAIN_VALUE.test(value)) ?? [];
+  if (unsafe !== undefined)
+    return refuse(`its setting ${quoteArgument(unsafe)} is not a plain word or number: use the command in its report`);
+  const set = recorded.map((setting) => setting.join("="));
   const code = source.ok ? createCode(source.value, { ...programs, set }) : source;
   const problem = code.ok ? findMismatch(test, code.value) : null;
   return problem === null ? code : refuse(`--db ${quoteArgument(named)} ${problem}`);

@@ -3,13 +3,8 @@ import { type AddressInfo, connect } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import { AdapterClient } from "../../src/client/adapter-client.js";
-import {
-  supportsOperation,
-  type DatabaseClient,
-  resolveLaunchCommand,
-  DefiniteError,
-  type NodeSpec,
-} from "../../src/client/database.js";
+import { supportsOperation, type DatabaseClient, DefiniteError, type NodeSpec } from "../../src/client/database.js";
+import { resolveLaunchCommand } from "../../src/client/nodes.js";
 import { createHttpClient, type HttpTemplate } from "../../src/client/http-template.js";
 import { microOpMapping } from "../../src/workload/micro-ops.js";
 import type { Invocation } from "../../src/workload/generator.js";

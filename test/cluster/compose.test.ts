@@ -1,0 +1,109 @@
+/** Compose files and nodes that differ, from YAML alone and as an ordinary user. */
+
+import { execFileSync } from "node:child_process";
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { findExecutable } from "../../nemesis/index.js";
+import { freshDir, isDecided, isInvalid, kvtest, listProcesses, repeatUntil } from "../cli/kvtest.js";
+import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
+import { buildImage } from "../database/build-image.js";
+
+function copyStore(name: string): string {
+  const dir = freshDir();
+  cpSync(join(import.meta.dirname, "fixture", name), dir, { recursive: true });
+  return dir;
+}
+
+const RUN = ["run", "--db", "db.yaml", "--rate", "50", "--clients", "6", "--time-limit", "4"];
+const runIn = (dir: string, args: readonly string[], isWanted = isDecided) =>
+  repeatUntil(isWanted, async (seed) => kvtestAsUser([...RUN, "--seed", String(seed), ...args], dir), 1);
+
+const readFiles = (dir: string, isWanted: (path: string) => boolean): Record<string, string> =>
+  Object.fromEntries(
+    readdirSync(dir, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map((entry) => join(entry.parentPath, entry.name))
+      .filter(isWanted)
+      .map((path) => [path, readFileSync(path, "utf8")]),
+  );
+
+const KILL = ["--faults", "at 1s kill store for 300ms"];
+
+test.runIf(HAS_NAMESPACES)(
+  "a correct store behind a router keeps its volume at a kill, and changes no file",
+  async () => {
+    const dir = copyStore("compose");
+    const readOwn = () => readFiles(dir, (path) => !/\/(?:runs|\.cache)\//.test(path));
+    const before = readOwn();
+    const { exitCode, stdout, stderr } = await runIn(dir, KILL);
+    expect(exitCode, stdout + stderr).toBe(0);
+    expect(stderr).toContain("store, init, gateway: the programs of this machine stand in for node:20-slim");
+    expect(stderr).toContain("tests: left out");
+    expect(readOwn()).toEqual(before);
+    expect(JSON.parse(readFileSync(join(dir, "runs/latest/config.json"), "utf8")).nodes).toEqual(["store", "gateway"]);
+    expect(listProcesses(dir)).toEqual([]);
+  },
+);
+
+test.runIf(HAS_NAMESPACES)("the same store loses writes if a setting moves its log to memory", async () => {
+  const dir = copyStore("compose");
+  const { exitCode, stdout, stderr } = await runIn(dir, [...KILL, "--set", "LOG=/dev/shm/log"], isInvalid);
+  expect(exitCode, stdout + stderr).toBe(1);
+  expect(stdout).toMatch(/lost|stale/);
+});
+
+test.runIf(HAS_NAMESPACES).each([
+  ['CMD ["python3", "-c", "import no_such_module"]', "lacks the Python module no_such_module"],
+  ['CMD ["no-such-server"]', "lacks the program no-such-server"],
+  ["RUN echo 'syntax error' && false build", "line 5 failed with the programs of this machine"],
+  ["COPY absent.py .", "line 5: absent.py does not exist"],
+])("a Dockerfile that ends with %s is refused with the reason", async (line, reason) => {
+  const dir = copyStore("semi-sync");
+  writeFileSync(join(dir, "Dockerfile"), `${line}\n`, { flag: "a" });
+  const { exitCode, stderr } = await kvtestAsUser(RUN, dir);
+  expect([exitCode, stderr]).toEqual([254, expect.stringContaining(reason)]);
+});
+
+test.runIf(HAS_NAMESPACES)(
+  "followers that join only once start after the leader, and their stale reads are found",
+  async () => {
+    const { exitCode, stdout, stderr } = await runIn(copyStore("join-once"), [], isInvalid);
+    expect(exitCode, stdout + stderr).toBe(1);
+    expect(stdout).toContain("stale read");
+  },
+);
+
+const hasPodman = findExecutable("podman") !== null || process.env["CI"] === "true";
+
+test.runIf(HAS_NAMESPACES && hasPodman)("the programs come from the image if podman can build it", async () => {
+  const [dir, base] = [copyStore("compose"), "localhost/kvtest-other-node:1"];
+  // This machine has no program of that name.
+  buildImage(base, { "other-node": "node" });
+  const files = {
+    Dockerfile: `FROM ${base}\nWORKDIR /app\nCOPY server/main.mjs is-open ./\nENV PORT=80 LOG=log\nENTRYPOINT ["other-node"]\nCMD ["main.mjs"]`,
+    "is-open": "",
+    "compose.yaml": "services: { store: { build: . } }",
+    "db.yaml": readFileSync(join(dir, "db.yaml"), "utf8").replace(/compose: .*/, "compose: compose.yaml"),
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(dir, name), text);
+  const cache = freshDir();
+  process.env["XDG_CACHE_HOME"] = cache;
+  try {
+    const run = async (seed: number) => kvtest([...RUN, ...KILL, "--seed", String(seed)], dir);
+    const { exitCode, stdout, stderr } = await repeatUntil(isDecided, run, 1);
+    expect(exitCode, stdout + stderr).toBe(0);
+    expect(stderr).not.toContain("programs of this machine");
+  } finally {
+    delete process.env["XDG_CACHE_HOME"];
+    const built = execFileSync(
+      "podman",
+      ["images", "--quiet", "--filter", "reference=localhost/kvtest-build", "--filter", `since=${base}`],
+      {
+        encoding: "utf8",
+      },
+    );
+    execFileSync("podman", ["rmi", ...built.split("\n").filter(Boolean), base]);
+    rmSync(cache, { recursive: true });
+  }
+});

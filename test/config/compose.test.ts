@@ -1,0 +1,265 @@
+/** From Compose files, Dockerfiles and settings to the commands of nodes. */
+
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { describe, expect, test } from "vitest";
+import type { DatabaseDefinition } from "../../src/client/database.js";
+import { readDockerfile } from "../../src/client/dockerfile.js";
+import { findNodeAt, resolveLaunchCommand } from "../../src/client/nodes.js";
+import { expandVariables } from "../../src/client/variables.js";
+import { findComposeFile, listServices, translateCompose } from "../../src/config/compose.js";
+import { configureDatabase, parseTestFlags } from "../../src/config/external-test.js";
+import type { RunFlags } from "../../src/config/flags.js";
+
+function createFolder(files: { readonly [path: string]: string }): string {
+  const dir = mkdtempSync(join(tmpdir(), "kvtest-test-"));
+  for (const [path, text] of Object.entries({ Dockerfile: "FROM python\nCMD serve", ...files })) {
+    mkdirSync(dirname(join(dir, path)), { recursive: true });
+    writeFileSync(join(dir, path), text);
+  }
+  return dir;
+}
+
+const translate = (services: string, files = {}) =>
+  translateCompose(join(createFolder({ "compose.yaml": `services:\n${services}`, ...files }), "compose.yaml"));
+
+const HTTP = { read: { path: "/{key}" }, write: { path: "/{key}" } };
+
+/** The problems, or the definition with its test. */
+function plan(written: object, flags: RunFlags = {}, cwd = createFolder({})) {
+  const database = { name: "db", http: HTTP, ...written } as DatabaseDefinition;
+  const chosen = configureDatabase({ database, isBuiltIn: false, cwd }, flags);
+  if (!chosen.ok) return { problems: chosen.problems };
+  const parsed = parseTestFlags(flags, chosen.value, 1);
+  return parsed.ok ? { ...chosen.value, test: parsed.value, problems: [] } : { problems: parsed.problems };
+}
+
+test.each([
+  ["$A ${A} $$A", "1 1 $A"],
+  ["${B:-x} ${B-y} ${EMPTY:-x} ${EMPTY-y}", "x y x "],
+  ["${B:-${C:-${A}}}", "1"],
+  ["${A:+yes}${B:+no}", "yes"],
+  ['${B:-{"a":1}} 5$', '{"a":1} 5$'],
+])("%s stands for %s", (text, expanded) => {
+  expect(expandVariables(text, (name) => ({ A: "1", EMPTY: "" })[name])).toBe(expanded);
+});
+
+test("a Dockerfile gives the steps and the command of its target, with arguments and variables", () => {
+  const context = createFolder({
+    Dockerfile: `ARG VERSION=1
+FROM golang:$VERSION AS Base
+ARG NAME=a
+ENV DIR=/opt/$NAME \\
+    # A comment.
+    TEXT='$NAME'
+WORKDIR $DIR
+WORKDIR src
+FROM base AS final
+COPY --chown=1:1 ["a b", "c", "to"]
+EXPOSE 53/udp 80
+ENTRYPOINT ["/kv"]
+CMD --id $ID
+FROM scratch`,
+  });
+  expect(readDockerfile({ context, target: "final", args: { NAME: "b" } })).toMatchObject({
+    base: "golang:1",
+    env: { DIR: "/opt/b", TEXT: "$NAME" },
+    workdir: "/opt/b/src",
+    steps: [{ path: "/opt/b" }, { path: "/opt/b/src" }, { sources: ["a b", "c"], to: "/opt/b/src/to/" }],
+    exposed: [80],
+    entrypoint: ["/kv"],
+    cmd: ["/bin/sh", "-c", "--id $ID"],
+  });
+});
+
+describe("a service", () => {
+  test("gets its variables from anchors, .env, env_file, extends and the override file", () => {
+    const { nodes, variables } = translate(
+      `  a: &a { build: ., env_file: more.env, environment: { Q: "\${Q:-1}", RATIO: 1.0, BOTH: own } }
+  b: { <<: *a, command: "serve --name 'x {y}'" }
+  c: { extends: a, environment: [RATIO=2] }`,
+      {
+        ".env": "Q=3",
+        "more.env": "BOTH=file\nMORE='x y'",
+        "compose.override.yaml": "services: { b: { environment: [NEW=1] } }",
+      },
+    );
+    const env = { Q: "3", RATIO: "1.0", BOTH: "own", MORE: "x y" };
+    expect(nodes["a"]?.start).toEqual({ env });
+    expect(nodes["b"]?.start).toEqual({ env: { ...env, NEW: "1" }, args: ["serve", "--name", "x \\{y}"] });
+    expect(nodes["c"]?.start).toEqual({ env: { ...env, RATIO: "2" } });
+    expect(variables).toEqual({ Q: "3" });
+  });
+
+  test.each([
+    ['ports: ["127.0.0.1:8001:80"]', 80],
+    ['ports: ["53:53/udp", { target: 81, published: 1 }]', 81],
+    ["ports: [7000, 82], command: kv -raft=:7000 -http=:82", 82],
+    ['ports: [7000, 83], healthcheck: { test: [CMD, curl, "localhost:83/up"] }', 83],
+    ["environment: [PORT=84]", 84],
+    ["command: uvicorn app:app --port 85", 85],
+    ["expose: [86]", 86],
+    ["container_name: other", 87],
+    ["", 88],
+  ])("with %s serves clients on port %i", (keys, port) => {
+    const { nodes } = translate(
+      `  a: { build: ., ${keys} }\n  b: { build: ., ports: [88], environment: [PEER=http://other:87] }`,
+    );
+    expect(nodes["a"]?.port).toBe(port);
+  });
+
+  test("has the role that its name and the others suggest", () => {
+    const dir = createFolder({
+      "docker-compose.yml": `services:
+  node: { build: ., deploy: { replicas: 2 }, depends_on: { schema: { condition: service_completed_successfully } } }
+  api-gateway: { build: ., ports: ["8000:80"] }
+  schema: { build: . }
+  cache: { image: redis }
+  test-runner: { build: ., depends_on: [node] }
+  extra: { build: ., profiles: [debug] }`,
+    });
+    const services = listServices(findComposeFile(dir)!);
+    expect(services.map(({ name, role }) => `${name} ${role}`)).toEqual([
+      "node-1 replica",
+      "node-2 replica",
+      "api-gateway router",
+      "schema task",
+      "cache helper",
+      "test-runner none",
+      "extra none",
+    ]);
+    expect(services[2]).toMatchObject({ port: 80, published: [8000] });
+  });
+
+  test("gets copies of its programs and configuration, and none of old data", () => {
+    const { nodes } = translate(
+      "  a: { build: ., volumes: [./app:/app, ./conf:/conf, ./a.json:/a.json, ./data/a:/app/db, ./new:/new, named:/named] }",
+      { "app/main.py": "", "conf/a.json": "", "a.json": "", "data/a/state.yaml": "" },
+    );
+    const empty = Object.entries(nodes["a"]!.container!.volumes!).filter(([, from]) => from === null);
+    expect(empty.map(([path]) => path)).toEqual(["/app/db", "/new", "/named"]);
+  });
+
+  test("waits for others, restarts, and finds them at their fixed addresses", () => {
+    const { nodes } =
+      translate(`  a: { build: ., networks: { net: { ipv4_address: 192.0.2.2, aliases: [first] } }, ports: ["81:80"] }
+  b: { build: ., depends_on: [a], restart: on-failure, environment: [VIEW=192.0.2.2:80;192.0.2.20] }
+  c: { build: ., depends_on: { a: { condition: service_healthy } }, restart: no }`);
+    expect(nodes["b"]).toMatchObject({
+      soonAfter: ["a"],
+      after: [],
+      restart: true,
+      start: { env: { VIEW: "{a.host}:80;192.0.2.20" } },
+    });
+    expect([nodes["c"]?.after, nodes["c"]?.restart]).toEqual([["a"], undefined]);
+    const definition = { name: "db", nodes };
+    expect([
+      findNodeAt(definition, "first", 80),
+      findNodeAt(definition, "localhost", 81),
+      findNodeAt(definition, "localhost", 80),
+    ]).toEqual(["a", "a", null]);
+  });
+
+  test("is listed with the keys that kvtest does not honour", () => {
+    const { notes } =
+      translate(`  a: { build: ., cap_add: [NET_ADMIN], labels: [x], volumes: [v:/v], healthcheck: { test: pg_isready } }
+  b: { build: ., cap_add: [NET_ADMIN], volumes: [v:/v], environment: [X=$KVTEST_UNSET] }`);
+    expect(notes.map((note) => note.replace(/^\S*compose.yaml/, "file"))).toEqual([
+      "file: KVTEST_UNSET is not set, so it is empty",
+      "a: not honoured: a health check without a URL (a node is ready when its port is open)",
+      "a, b: not honoured: cap_add",
+      "a, b: not honoured: sharing /v (each node has its own)",
+    ]);
+  });
+});
+
+describe("a setting", () => {
+  const cwd = createFolder({
+    Dockerfile: "FROM python\nENV LEVEL=info",
+    "compose.yaml": `services:
+  leader: { build: ., ports: [80], environment: ["Q=\${QUORUM:-1}", DELAY=0, "TOKEN=\${TOKEN:-}"] }
+  copy: { build: . }`,
+  });
+
+  test("is any variable of a Compose file or its Dockerfile, and secrets are not recorded", () => {
+    const planned = plan({ compose: "compose.yaml" }, { set: ["QUORUM=2,DELAY=5", "LEVEL=debug", "TOKEN=a=b"] }, cwd);
+    expect(planned).toMatchObject({
+      definition: {
+        leader: "leader",
+        start: { env: { LEVEL: "debug" } },
+        nodes: { leader: { start: { env: { Q: "2", DELAY: "5", TOKEN: "a=b" } } }, copy: { start: { env: {} } } },
+      },
+      test: { nodes: ["leader", "copy"], network: "namespaces" },
+      settings: { QUORUM: "2", DELAY: "5", LEVEL: "debug", TOKEN: "***" },
+    });
+  });
+
+  test("fills placeholders in commands and requests", () => {
+    const http = { ...HTTP, write: { path: "/{key}?w={w}" } };
+    const planned = plan(
+      { settings: { w: 1, r: 2 }, start: { command: "kv", args: ["{r}", "{w}"] }, http },
+      { set: ["w=3"] },
+    );
+    expect(planned).toMatchObject({
+      definition: { start: { args: ["2", "3"] }, http: { write: { path: "/{key}?w=3" } } },
+      settings: { w: "3", r: "2" },
+    });
+  });
+
+  const start = { command: "kv" };
+  test.each<[object, RunFlags, string]>([
+    [
+      { compose: "compose.yaml" },
+      { set: ["QUORUN=2"] },
+      'for --set: "QUORUN=2" (expected one of QUORUM, TOKEN, Q, DELAY, LEVEL',
+    ],
+    [{ compose: "compose.yaml" }, { nodes: "3" }, "db has 2: leader, copy"],
+    [{ compose: "compose.yml" }, {}, '"compose.yml" (no such file'],
+    [{ compose: "compose.yaml", nodes: { cpoy: { port: 1 } } }, {}, '"cpoy" (expected one of leader, copy)'],
+    [{ start: { ...start, args: ["{prot}"] } }, {}, "unknown placeholder {prot} (expected {name}"],
+    [{ start: { ...start, args: ["{n4.host}"] } }, {}, "unknown placeholder {n4.host}"],
+    [{ start: { ...start, args: [{ port: null }] } }, {}, "start.args.0: expected text (a placeholder needs quotes"],
+    [{ start, nodes: { a: { after: ["b"] }, b: { after: ["a"] } } }, {}, "nodes.a.after: it waits for itself"],
+    [{ start, nodes: { a: { after: ["c"] } } }, {}, '"c" (expected one of a)'],
+    [{ nodes: { a: { start }, b: {} } }, {}, "b has no start command"],
+    [{ start, leader: "main" }, {}, '"main" (expected one of n1, n2, n3)'],
+  ])("or a definition %j with %j is refused", (written, flags, problem) => {
+    expect(plan(written, flags, cwd).problems.join("\n")).toContain(problem);
+  });
+});
+
+test("a node has its own arguments, named ports, files, and a first start", () => {
+  const dataDir = createFolder({});
+  const definition: DatabaseDefinition = {
+    name: "db",
+    start: {
+      command: "kv",
+      args: ["{number}", "{peers...}", "\\{port} ${HOME}"],
+      peer: ["--peer", "{host}:{ports.raft}"],
+      env: { ROLE: "follower", SELF: "{name}" },
+      files: { "kv.conf": "{nodes}" },
+      separator: " ",
+    },
+    nodes: {
+      a: {},
+      b: { start: { firstArgs: ["--join", "{a.host}:{a.port}"], env: { ROLE: "learner" } } },
+      c: { role: "router" },
+    },
+  };
+  const [a, b, c] = ["a", "b", "c"].map((name, i) => ({
+    name,
+    host: `h${name}`,
+    port: i + 1,
+    ports: { raft: i + 11 },
+  }));
+  const node = { ...b!, index: 1, dataDir, peers: [a!, c!] };
+  const args = ["2", "--peer", "ha:11", "{port} ${HOME}"];
+  expect(resolveLaunchCommand(definition, node)).toEqual({
+    command: "kv",
+    args: [...args, "--join", "ha:1"],
+    env: { ROLE: "learner", SELF: "b" },
+  });
+  expect(resolveLaunchCommand(definition, { ...node, isRestart: true }).args).toEqual(args);
+  expect(readFileSync(join(dataDir, "kv.conf"), "utf8")).toBe("--peer ha:11 --peer hb:12");
+});
