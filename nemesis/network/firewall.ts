@@ -110,6 +110,28 @@ export function formatAdmissionRules({ ports, addresses, users }: Admission): st
   ].join("\n");
 }
 
+interface UserRules {
+  /** Of the table, and the beginning of the names of the devices that lead to the nodes. */
+  readonly name: string;
+  readonly subnet: string;
+  /** Ports on 127.0.0.1 that lead to the nodes. */
+  readonly linkPorts: readonly number[];
+  readonly user: number;
+}
+
+/** One line for `nft --interactive`: a table that lets only the nodes and one user of this machine reach the nodes. */
+export function formatUserRules({ name, subnet, linkPorts, user }: UserRules): string {
+  const targets = [`ip daddr ${subnet}`, ...linkPorts.map((port) => `ip daddr 127.0.0.1 tcp dport ${port}`)];
+  const rules = [
+    `add table ip ${name} { flags owner; }`,
+    `add chain ip ${name} out { type filter hook output priority -150; }`,
+    `add chain ip ${name} in { type filter hook prerouting priority -150; }`,
+    ...targets.map((target) => `add rule ip ${name} out ${target} meta skuid != ${user} reject`),
+    `add rule ip ${name} in ip daddr ${subnet} iifname != lo iifname != "${name}*" drop`,
+  ];
+  return `${rules.join("; ")}\n`;
+}
+
 export type FilterCounts = {
   readonly [counter in FilterCounter]: { readonly packets: number; readonly bytes: number };
 };

@@ -19,7 +19,7 @@ import type { Fault } from "../fault.js";
 import { findExecutable, runSystemTool } from "../host/run-program.js";
 import { CLIENTS, type Network, type NodeName } from "../system.js";
 import { AddressTranslation } from "./address-translation.js";
-import { FILTER_MODES } from "./firewall.js";
+import { FILTER_MODES, formatUserRules } from "./firewall.js";
 import { KernelNetwork } from "./kernel-network.js";
 import { openLinks } from "./links.js";
 import type { Links } from "./relay.js";
@@ -35,7 +35,7 @@ export interface NamespacesOptions {
    * `AddressTranslation`. Default: programs use the addresses of the nodes.
    */
   readonly loopbackPorts?: readonly number[];
-  /** Whether this process has a network namespace of its own, whose rules may be changed too. Default: false. */
+  /** Whether this process has a network namespace of its own, whose rules may be changed too. Default: false, and a firewall keeps other users out. */
   readonly isPrivate?: boolean;
 }
 
@@ -127,6 +127,14 @@ async function connectNodes(
     ? await openLinks({ nodes, intercepted })
     : null;
   onClose(() => links?.close());
+  if (!isPrivate) {
+    const linkPorts = links === null ? [] : nodes.map((node) => links.address(CLIENTS, node).port);
+    onClose(
+      await holdRules(
+        formatUserRules({ name: layout.prefix, subnet: `${subnet}.0/24`, linkPorts, user: process.getuid!() }),
+      ),
+    );
+  }
   const kernel = new KernelNetwork({
     nodes,
     // Not by device: what links relay arrives at the device of the clients.
@@ -166,9 +174,32 @@ if [ -d /proc/sys/net/ipv6 ]; then echo 1 >/proc/sys/net/ipv6/conf/default/disab
 echo
 read -r end`;
 
-/** A process in a new network namespace, which ends when its input closes. */
-function holdNamespace(): { readonly pid: Promise<number>; readonly release: () => Promise<unknown> } {
-  const holder: ChildProcess = spawn("unshare", ["--net", "sh", "-ec", HOLD, "kvtest-network"], { detached: true });
+/** A process in a new network namespace. */
+const holdNamespace = (): Holder =>
+  hold(spawn("unshare", ["--net", "sh", "-ec", HOLD, "kvtest-network"], { detached: true }));
+
+/** Adds a table that the kernel removes with the process that owns it. Resolves with the function that ends that process. */
+async function holdRules(rules: string): Promise<Holder["release"]> {
+  // Without a home it keeps no history of commands. After an error it would wait for the next one.
+  const nft = spawn(findExecutable("nft")!, ["--echo", "--interactive"], {
+    detached: true,
+    env: { HOME: "/nonexistent" },
+  });
+  nft.stderr.once("data", () => nft.stdin.end());
+  nft.stdin.on("error", () => undefined).write(rules);
+  const { pid, release } = hold(nft);
+  await pid;
+  return release;
+}
+
+interface Holder {
+  /** Resolves when the process has printed something. */
+  readonly pid: Promise<number>;
+  readonly release: () => Promise<unknown>;
+}
+
+/** `holder` must end when its input closes. */
+function hold(holder: ChildProcess): Holder {
   const failure = Promise.all([readAll(holder.stderr!), once(holder, "exit")]).then(
     ([text]) => text.trim(),
     errorMessage,
@@ -189,7 +220,8 @@ class Layout {
   readonly #subnet: string;
   /** A process in the namespace of each node. */
   readonly #pids: readonly number[];
-  readonly #prefix = `kvt${process.pid}${String.fromCodePoint(97 + (opened++ % 26))}`;
+  /** Of the names of devices and tables in the namespace of the clients. */
+  readonly prefix = `kvt${process.pid}${String.fromCodePoint(97 + (opened++ % 26))}`;
 
   constructor(nodes: readonly NodeName[], subnet: string, pids: readonly number[]) {
     this.#nodes = nodes;
@@ -212,7 +244,7 @@ class Layout {
 
   /** Name of the device that connects `end` to `other`. Those of the clients must be unique on this machine. */
   deviceOf(end: NodeName, other: NodeName): string {
-    if (end === CLIENTS) return `${this.#prefix}${this.#number(other)}`;
+    if (end === CLIENTS) return `${this.prefix}${this.#number(other)}`;
     return other === CLIENTS ? "eth0" : `to${this.#number(other)}`;
   }
 

@@ -45,10 +45,10 @@ export async function enterPrivateNetwork(tests: readonly Placed[], runsHere: bo
       `${required.database?.name ?? "--network namespaces"} requires a network namespace for each node: ${problem.why}`,
       `to fix it: ${describeFix(problem)}`,
     ]);
-  const consequence = prefers ? "partitions cut only the links to {peers}" : "other users can connect to the nodes";
-  process.stderr.write(
-    `no private namespaces (${problem.why}), so ${consequence}; to fix it: ${describeFix(problem)}\n`,
-  );
+  if (prefers)
+    process.stderr.write(
+      `no private namespaces (${problem.why}), so partitions cut only the links to {peers}; to fix it: ${describeFix(problem)}\n`,
+    );
 }
 
 /** Why this command cannot be started again in another network; null: it can. */

@@ -227,6 +227,13 @@ test.runIf(can)("after SIGKILL, the namespaces end with their devices", async ()
   await waitUntil("the devices are gone", () => left(owner.pid).length === 0);
 });
 
+test.runIf(can && process.getuid?.() === 0)("another user of this machine cannot connect to a node", () => {
+  const code = `require("node:net").connect(${PORT}, "${network.hostOf("n1")}", () => process.exit(0))`;
+  const tryAs = (uid: number) => spawnSync(process.execPath, ["-e", code], { uid, cwd: "/", encoding: "utf8" });
+  expect(tryAs(0).status).toBe(0);
+  expect(tryAs(65_534).stderr).toContain("ECONNREFUSED");
+});
+
 test.runIf(can)("closing leaves no namespaces or links", async () => {
   const some = await openNamespaces({ nodes: ["x", "y"] });
   const during = left();
