@@ -322,7 +322,11 @@ function powerFailures(install: string): Found {
 async function containerImages(install: string): Promise<Found> {
   const impact = LINUX_ONLY["container images"];
   const engines = await Promise.all(
-    CONTAINER_ENGINES.map(async (engine) => ({ engine, ...(await runProgram([engine, "info", "--format", "ok"])) })),
+    // Docker needs its daemon. `podman info` would leave a process of podman behind.
+    CONTAINER_ENGINES.map(async (engine) => ({
+      engine,
+      ...(await runProgram(engine === "docker" ? [engine, "info", "--format", "ok"] : [engine, "--version"])),
+    })),
   );
   const working = engines.find(({ status }) => status === "ok");
   if (working === undefined) {
