@@ -121,5 +121,6 @@ test("the shard number comes from the flag or from the environment of a schedule
   const single = { SLURM_ARRAY_TASK_ID: "7", SLURM_ARRAY_TASK_COUNT: "1" };
   expect(read(undefined, single)).toContain('SLURM_ARRAY_TASK_COUNT is "1" (set KVTEST_SHARDS');
   expect(read(undefined, { ...single, KVTEST_SHARDS: "16" })).toBe("7 of 16");
+  expect(read("1/99999999999", {})).toContain("with at most 100000");
   expect(read("0/3", {})).toContain('invalid value for --shard: "0/3"');
 });

@@ -94,6 +94,12 @@ describe("a database client in code", () => {
     });
   });
 
+  test("an answer that is nested too deeply is an error of the operation", async () => {
+    const deep = JSON.parse(`${"[".repeat(50_000)}${"]".repeat(50_000)}`) as Json;
+    const completion = await clientOf({ ...working, read: async () => deep }).invoke(op("read"));
+    expect(completion).toMatchObject({ type: "fail", error: expect.stringContaining("nested more than 100") });
+  });
+
   test("a read must not return undefined, which is often a field of an error response", async () => {
     const client = clientOf({
       ...plain,

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { repeatUntil, isInvalid, isDecided } from "../cli/kvtest.js";
 import { missingFor } from "./installed.js";
-import { runDatabase, runDatabaseAsUser } from "./run-database.js";
+import { runDatabase, runDatabaseAsUser, runDatabaseWithoutNamespaces } from "./run-database.js";
 
 test.skipIf(missingFor("etcd"))(
   "etcd stays linearizable while its network is partitioned and nodes are killed",
@@ -40,27 +40,19 @@ test.skipIf(missingFor("redis"))("Redis loses acknowledged writes when its prima
   expect(existsSync(join(dir, "data"))).toBe(true);
 });
 
-test.skipIf(missingFor("postgres"))(
-  "PostgreSQL keeps its transactions serializable under partitions and kills",
-  async () => {
-    const flags = [
-      "--db",
-      "postgres",
-      "--nodes",
-      "2",
-      "--workload",
-      "list-append",
-      "--faults",
-      "at 1s isolate n1 for 2s; at 5s kill n1 for 1s",
-    ];
-    const { status, because } = await repeatUntil(
-      isDecided,
-      (seed) => runDatabaseAsUser(seed, ...flags, "--time-limit", "8"),
-      1,
-    );
-    expect(status, because).toBe("valid");
-  },
-);
+for (const [expected, run] of [
+  ["namespaces", runDatabaseAsUser],
+  ["links", runDatabaseWithoutNamespaces],
+] as const)
+  test.skipIf(missingFor("postgres"))(
+    `PostgreSQL with ${expected} stays serializable under partitions and kills`,
+    async () => {
+      const flags = ["--db", "postgres", "--nodes", "2", "--workload", "list-append", "--time-limit", "8"];
+      const faults = ["--faults", "at 1s isolate n1 for 2s; at 5s kill n1 for 1s"];
+      const { status, because, network } = await repeatUntil(isDecided, (seed) => run(seed, ...flags, ...faults), 1);
+      expect([status, network], because).toEqual(["valid", expected]);
+    },
+  );
 
 test.skipIf(missingFor("redis"))("a Redis server stays linearizable while it rewrites its log", async () => {
   const flags = ["--db", "redis", "--set", "failover=none", "--nodes", "1", "--nemesis", "maintenance"];

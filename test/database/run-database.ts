@@ -13,6 +13,10 @@ export const runDatabase = (seed: number, ...flags: readonly string[]) => runWit
 /** The same as an ordinary user with an ordinary PATH. */
 export const runDatabaseAsUser = (seed: number, ...flags: readonly string[]) => runWith(kvtestAsUser, seed, flags);
 
+/** The same on a system that forbids user namespaces. */
+export const runDatabaseWithoutNamespaces = (seed: number, ...flags: readonly string[]) =>
+  runWith((args, dir) => kvtestAsUser(args, dir, { deniesNamespaces: true }), seed, flags);
+
 async function runWith(
   run: (args: readonly string[], dir: string) => RunningCommand,
   seed: number,
@@ -27,7 +31,7 @@ async function runWith(
   if (!stdout.startsWith("{")) throw new Error(stderr);
   expect(listProcesses(out)).toEqual([]);
   const verdict = JSON.parse(stdout) as RunVerdict & { readonly dir: string };
-  const { database } = JSON.parse(readFileSync(join(verdict.dir, "config.json"), "utf8")) as RunConfig;
+  const { database, network } = JSON.parse(readFileSync(join(verdict.dir, "config.json"), "utf8")) as RunConfig;
   const version = database.version ?? "";
-  return { ...verdict, exitCode, version, seconds: (performance.now() - startMs) / 1000 };
+  return { ...verdict, exitCode, version, network, seconds: (performance.now() - startMs) / 1000 };
 }
