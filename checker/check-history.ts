@@ -15,6 +15,7 @@ import { type CheckableWorkload, checkerForWorkload, checkWorkload } from "./wor
 import { checkCompletion } from "./run/completion.js";
 import { readRunRecord } from "./run/run-record.js";
 
+/** The options of `kvtest check`. By default the history must have what its workload promises. */
 export interface CheckOptions extends Partial<Omit<JudgeOptions, "workload">>, Pick<ReadOptions, "map" | "mapRecord"> {
   /** The workload and its options. What is left out is taken from the history. */
   readonly workload?: WorkloadChoice;
@@ -24,6 +25,7 @@ export interface CheckOptions extends Partial<Omit<JudgeOptions, "workload">>, P
   readonly keys?: readonly string[];
 }
 
+/** The result of `checkHistory`. */
 export interface CheckedHistory {
   /** The history that the verdict refers to. */
   readonly history: History;
@@ -74,6 +76,8 @@ export function selectOperations(history: History, { keys, initial }: CheckOptio
  * does not depend on anything that the file leaves open. If it does, the verdict is unknown and names the option that
  * settles it.
  *
+ * @example
+ * const { verdict } = checkHistory(readFileSync("history.jsonl"), { consistency: ["causal"] });
  * @throws HistoryError if the input is invalid, or if the verdict depends on the meaning of a field or an outcome
  */
 export function checkHistory(

@@ -28,6 +28,7 @@ import { separateWrites } from "./isolation/repeats.js";
 import { replay } from "./isolation/replay.js";
 import type { Verdict } from "./verdict.js";
 
+/** What the transactions do, and which levels they must have. */
 export interface IsolationOptions {
   readonly workload: TransactionWorkload;
   /** Levels claimed, by any of their names. Default: strict-serializable. */
@@ -43,6 +44,14 @@ const STEPS_MAX = 1e9;
 const informationalStepsMax = (history: TxnHistory): number => 3e7 + 20 * history.mopKind.length;
 
 /** @throws RangeError if the claim names a level that is not decided; `levelProblems` lists those beforehand. */
+/**
+ * Decides the isolation levels of transactions (Adya 1999, chapters 3 and 4; Biswas and Enea 2019).
+ *
+ * @example
+ * const workload = "list-append";
+ * checkIsolation(fromOperations(history.operations, workload), { workload, consistency: ["snapshot-isolation"] });
+ * @throws RangeError if the history was read for another workload
+ */
 export const checkIsolation = (history: TxnHistory, options: IsolationOptions): Verdict<IsolationDetails> => {
   const { workload, consistency = ["strict-serializable"] } = options;
   if (history.workload !== workload) {

@@ -74,6 +74,7 @@ export interface KeyOptions {
   readonly order?: boolean;
 }
 
+/** Decides linearizability for one task of `splitHistory`. The result is plain data for `mergeKeys`. */
 export function checkKey(task: KeyTask, options: KeyOptions = {}): KeyResult {
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const history = { operations: task.operations, faults: [], events: 0 };

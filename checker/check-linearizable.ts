@@ -18,6 +18,7 @@ import { createKeyChecks, summarizeKeyCheck } from "./check-keys.js";
 import { EXPLAINED_MAX, type Found, ROUND_STEPS, STEPS_MAX, mergeResults } from "./linearizability/merge.js";
 import { choose, type ModelChoice } from "./linearizability/split.js";
 
+/** The model, and the limits of the search. */
 export interface LinearizableOptions extends ModelChoice {
   /** Search steps for all keys together. Default: 40 million, about twenty seconds. */
   readonly stepsMax?: number;
@@ -28,6 +29,12 @@ export interface LinearizableOptions extends ModelChoice {
 }
 
 /** @throws ModelError if a user's model throws, changes a state, or breaks one of its declarations */
+/**
+ * Decides linearizability (Herlihy and Wing 1990, section 2.2). `unknown` if the step budget runs out.
+ *
+ * @example
+ * const { status, because } = checkLinearizable(history, { model: casRegister });
+ */
 export const checkLinearizable = (
   history: History,
   options: LinearizableOptions = {},

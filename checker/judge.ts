@@ -37,6 +37,7 @@ export const CLAIM_NAMES = [
   "protocol",
   ...WORKLOAD_CHECKERS,
 ] as const;
+/** One of `CLAIM_NAMES`. */
 export type ClaimName = (typeof CLAIM_NAMES)[number];
 
 /** Decides one property of a history. */
@@ -50,6 +51,7 @@ export interface Checker {
 export type CheckerResult = Pick<Verdict, "status" | "because"> &
   Partial<Pick<Verdict<unknown>, "witness" | "details">>;
 
+/** What is expected of a history, and how much work the checkers may do. */
 export interface JudgeOptions {
   /** The workload that produced the history; it selects the checkers. Default: registers with read, write and cas. */
   readonly workload?: CheckableWorkload;
@@ -169,6 +171,10 @@ function checkersFor(workload: CheckableWorkload | undefined): { readonly [name:
   return { [name]: (history) => checkWorkload(history, workload), ...GENERAL_CHECKERS };
 }
 
+/**
+ * Runs the checkers on paired operations and applies the rule for a pass. Never throws: a checker that does gives `unknown`.
+ * `checkHistory` also reads the history and detects the options.
+ */
 export function judgeHistory(history: History, options: JudgeOptions): RunVerdict {
   const checkers = checkersFor(options.workload);
   const answers = new Map<string, Verdict<unknown> | null>(Object.entries(options.knownVerdicts ?? {}));

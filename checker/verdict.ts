@@ -4,8 +4,10 @@ import type { Json } from "./history/event.js";
 
 /** Combined verdicts take the highest severity: unknown never hides invalid and never counts as valid. */
 export const SEVERITY = { valid: 0, unknown: 1, invalid: 2 } as const;
+/** valid, invalid (with a proof) or unknown. All are truthy: compare with "valid". */
 export type Validity = keyof typeof SEVERITY;
 
+/** The result of one checker. */
 export interface Verdict<Details = Json> {
   readonly status: Validity;
   /** Name of the checker, such as "linearizable" or "converges". */

@@ -45,8 +45,10 @@ const DEFINITIONS = {
   custom: CUSTOM,
 };
 
+/** One of `FAULT_KINDS`. */
 export type FaultKind = keyof typeof DEFINITIONS;
 
+/** All kinds of faults. */
 export const FAULT_KINDS = Object.keys(DEFINITIONS) as [FaultKind, ...FaultKind[]]; // the keys of a table with every kind
 
 export const definitionOf = (kind: FaultKind): FaultDefinition => DEFINITIONS[kind];
@@ -61,8 +63,10 @@ export const FAULT_PARAMS: ReadonlyMap<string, ParamSpec & { readonly kinds: rea
 
 type Fields = { readonly [kind in FaultKind]: (typeof DEFINITIONS)[kind]["fields"] };
 
+/** A fault as plain data: `f` is its kind, which determines the other fields. */
 export type Fault = { [kind in FaultKind]: { readonly f: kind } & Values<Fields[kind]> }[FaultKind];
 
+/** A fault in a schedule. */
 export interface TimedFault {
   /** f1, f2, ... in order of `atMs`. */
   readonly id: string;

@@ -26,6 +26,7 @@ export interface ScheduleEvent {
   readonly value: FaultDetails;
 }
 
+/** The faults, and the system that they are injected into. */
 export interface RunScheduleOptions {
   readonly schedule: readonly TimedFault[];
   readonly system: System;
@@ -48,6 +49,7 @@ export interface FaultOutcome {
   readonly evidence: string;
 }
 
+/** What happened to each fault. */
 export interface ScheduleResult {
   /** One per scheduled fault, in schedule order. */
   readonly outcomes: readonly FaultOutcome[];
@@ -58,6 +60,13 @@ export interface ScheduleResult {
 }
 
 /** @throws the error that `onEvent` threw, after everything is reverted */
+/**
+ * Injects each fault at its time, and reverts it. Resolves when all are reverted; what could not be is in `broken`.
+ *
+ * @example
+ * const fault = { f: "kill", who: ["n1"] } as const;
+ * await runSchedule({ system: { targets }, schedule: [{ id: "f1", atMs: 0, forMs: 500, fault }] });
+ */
 export async function runSchedule(options: RunScheduleOptions): Promise<ScheduleResult> {
   const { schedule, system } = options;
   const time = options.injector?.time ?? REAL_TIME;

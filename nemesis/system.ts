@@ -7,6 +7,7 @@ import type { JsonObject } from "../checker/base/json.js";
 import type { Damage } from "./faults/damage.js";
 import type { DiskFailure } from "./faults/disk.js";
 
+/** Such as n1. */
 export type NodeName = string;
 
 /** Node names become names of files, folders and network devices, so a schedule or configuration with others is rejected. */
@@ -184,6 +185,7 @@ export interface BypassWatch {
   explain(): Promise<string | null>;
 }
 
+/** What faults act on. A fault is supported if the members that it needs are present. */
 export interface System {
   /** Faults of the user, by name. Each is injected into the given nodes. */
   readonly custom?: {
@@ -222,6 +224,7 @@ export interface FaultEvidence {
   readonly stuck?: boolean;
 }
 
+/** What an injection did, or why it did nothing. */
 export type InjectionResult =
   | {
       readonly kind: "done";

@@ -9,6 +9,7 @@ export interface Time {
   soon(action: () => void): void;
 }
 
+/** The monotonic clock and the timers of this process. */
 export const REAL_TIME: Time = {
   nowMs: () => performance.now(),
   after(ms, action) {

@@ -37,6 +37,7 @@ export type { RunResult } from "./run/run.js";
 export { runTest, type RunTestOptions } from "./spec/run-test.js";
 export { defineTest, type Test } from "./spec/test.js";
 export type { CustomWorkload } from "./workload/custom.js";
+/** Generators of operations and their combinators, for workloads of your own. */
 export * as gen from "./workload/gen.js";
 export type { Op } from "./workload/generate-ops.js";
 export type { Generator } from "./workload/generator.js";

@@ -87,11 +87,13 @@ export const CONSISTENCY_MODELS = {
   },
 } as const satisfies { readonly [name: string]: ConsistencyModel };
 
+/** One of `CONSISTENCY_NAMES`. */
 export type ConsistencyName = keyof typeof CONSISTENCY_MODELS;
 
 const entries: readonly (readonly [string, ConsistencyModel])[] = Object.entries(CONSISTENCY_MODELS);
 const isName = (name: string): name is ConsistencyName => Object.hasOwn(CONSISTENCY_MODELS, name);
 
+/** The consistency models of registers that can be checked, without their aliases. */
 export const CONSISTENCY_NAMES: readonly ConsistencyName[] = entries.flatMap(([name]) => (isName(name) ? [name] : []));
 
 const byAlias = new Map<string, ConsistencyName>();
@@ -105,6 +107,7 @@ export type ParsedConsistency =
   | { readonly kind: "k-atomic"; readonly k: number }
   | { readonly kind: "problem"; readonly problem: string };
 
+/** Finds a model by its name or an alias, in any case; also `2-atomic` and the like. Returns the problem if there is none. */
 export const parseConsistencyName = (name: string): ParsedConsistency => {
   const model = byAlias.get(name.toLowerCase().replaceAll(/[\s_]+/g, "-"));
   if (model !== undefined) return { kind: "model", model };

@@ -51,6 +51,7 @@ const SHARES: { readonly [model in ConsistencyName]?: number } = {
 };
 const SHARE = 1 / 10;
 
+/** The strongest consistency models that a history of registers has, and the weakest that it violates. */
 export const strongestConsistency = (history: History, options: StrongestOptions = {}): StrongestConsistency => {
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const found = new Map<ConsistencyName, ModelFinding>();

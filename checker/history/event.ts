@@ -65,6 +65,8 @@ export interface RunEvent {
   readonly value: Json;
 }
 
+/** One line of `history.jsonl`. */
 export type HistoryEvent = OpEvent | FaultEvent | RunEvent;
 
+/** Whether the event is from a client, and not about a fault or the run. */
 export const isOpEvent = (event: HistoryEvent): event is OpEvent => event.process !== "nemesis";

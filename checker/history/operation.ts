@@ -2,6 +2,7 @@
 
 import type { FaultEvent, Json, RunEvent } from "./event.js";
 
+/** An invocation together with its completion, if there is one. */
 export interface Operation {
   readonly process: number;
   readonly f: string;

@@ -14,6 +14,7 @@ type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
 /** State of a process: its open operation, or why it has none. */
 type Standing = Writable<Operation> | "idle" | "retired";
 
+/** Pairs invocations and completions, one event at a time. `pairEvents` does it for a whole list. */
 export class Pairing {
   readonly #operations: Operation[] = [];
   readonly #faults: FaultEvent[] = [];

@@ -62,6 +62,7 @@ export const FORMATS = {
 } as const;
 export type Format = keyof typeof FORMATS;
 
+/** How a file is interpreted. By default everything is detected. */
 export interface ReadOptions {
   /** Rules that correct the proposed mapping, such as `key=path,error:ErrNoKey=no`. See README.md. */
   readonly map?: string | undefined;
@@ -83,6 +84,7 @@ export interface ReadOptions {
   readonly observer?: OperationObserver;
 }
 
+/** A history that was read, with its format and what was assumed about it. */
 export interface ReadHistory {
   readonly ok: true;
   readonly format: Format;
@@ -101,6 +103,7 @@ export interface ReadHistory {
   readonly test: JepsenTest;
 }
 
+/** The history, or why the input is none. Reading never throws for invalid input. */
 export type ReadResult =
   | ReadHistory
   | {
@@ -124,6 +127,7 @@ const AROUND_EVENTS =
 const EVENTS_SHOWN = 1000;
 const NEWLINE = 0x0a;
 
+/** Reads a history in pieces: `push` each chunk of bytes, then call `end`. The format is detected. */
 export class HistoryReader {
   readonly #options: ReadOptions;
   readonly #input: Input;
@@ -323,7 +327,13 @@ export class HistoryReader {
   }
 }
 
-/** Reads a history that is already in memory. */
+/**
+ * Reads a history that is already in memory.
+ *
+ * @example
+ * const read = readHistory(readFileSync("history.edn"));
+ * if (read.ok) checkLinearizable(read.history);
+ */
 export function readHistory(content: string | Uint8Array, options: ReadOptions = {}): ReadResult {
   const reader = new HistoryReader(options);
   reader.push(content);

@@ -70,6 +70,7 @@ export interface LostAppends {
   readonly lost: number;
 }
 
+/** The `details` of `checkIsolation`. */
 export interface IsolationDetails {
   /** For lists: acknowledged appends that are missing in the last reads. */
   readonly lostAppends?: LostAppends;

@@ -94,6 +94,7 @@ export interface ShownStart {
   readonly done: readonly number[];
 }
 
+/** The `details` of `checkLinearizable`. */
 export interface LinearizabilityDetails {
   readonly model: string;
   readonly keys: number;

@@ -26,6 +26,7 @@ export interface Violation {
   readonly witness: readonly number[];
 }
 
+/** Finds violations in registers with distinct values as events are pushed. It can miss some: check the whole history afterwards. */
 export class OnlineRegister {
   readonly #keys = new Map<string | null, OnlineKey>();
   readonly #open = new Map<number, OpEvent>();

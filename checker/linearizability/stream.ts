@@ -35,6 +35,7 @@ const CAS = 2;
 const DUMP = 3;
 const NAMES = ["read", "write", "cas", "dump"];
 
+/** An observer for `HistoryReader` that checks registers with distinct values in one pass, for files larger than memory. */
 export class RegisterStream implements OperationObserver {
   readonly #columns = new StreamColumns();
   readonly #elements = new Elements();

@@ -24,6 +24,7 @@ export class ModelError extends Error {
  */
 export type OperationEffect = "read" | "blind" | "update";
 
+/** The sequential specification of an object: its initial state and what each operation does. `defineModel` creates one. */
 export interface Model<State = Json> {
   readonly name: string;
   readonly init: State;

@@ -11,6 +11,7 @@ import { createMultiRegister } from "./multi-register.js";
 import { createCasRegister, createRegister } from "./register.js";
 import { setModel } from "./set.js";
 
+/** The built-in models, for `createModel` and `--model`. */
 export const MODEL_NAMES = [
   "register",
   "cas-register",

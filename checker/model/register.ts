@@ -58,5 +58,7 @@ export const createRegister = (initial: Json): Model => registerOf("register", [
 export const createCasRegister = (initial: Json): Model =>
   registerOf("cas-register", ["read", "write", "cas"], initial);
 
+/** A register with read and write. It holds null at first. */
 export const register: Model = createRegister(null);
+/** A register with read, write and cas (`[from, to]`). It holds null at first. */
 export const casRegister: Model = createCasRegister(null);

@@ -28,6 +28,7 @@ interface Declarations<State> {
   identity?(op: Operation): string;
 }
 
+/** An object with one next state for each operation. */
 export interface ModelSpec<State> extends Declarations<State> {
   readonly nondeterministic?: false;
   readonly init: State;
@@ -38,6 +39,7 @@ export interface ModelSpec<State> extends Declarations<State> {
   step(state: State, op: Operation): State | typeof INCONSISTENT;
 }
 
+/** An object with several possible next states. A history is linearizable if some choice among them explains it. */
 export interface NondeterministicModelSpec<State> extends Declarations<State> {
   readonly nondeterministic: true;
   /** All possible initial states. */

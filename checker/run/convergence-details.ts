@@ -23,6 +23,7 @@ export interface LostWrite {
   readonly invoked: number;
 }
 
+/** The `details` of `checkConvergence`. */
 export interface ConvergenceDetails {
   readonly agreed: boolean;
   /**

@@ -26,6 +26,7 @@ export interface UnreadWriteDetails {
   readonly readsAfter: number;
 }
 
+/** The `details` of `checkStaleness`. */
 export interface StalenessDetails {
   /** ok reads that were checked, and how many of them are stale. */
   readonly reads: number;

@@ -40,6 +40,7 @@ export interface CounterDetails {
  */
 export const checkCounter = (history: History): Verdict<CounterDetails> => check(history, "counter");
 
+/** As `checkCounter`, for additions that may be negative. */
 export const checkPnCounter = (history: History): Verdict<CounterDetails> => check(history, "pn-counter");
 
 type Name = "counter" | "pn-counter";

@@ -63,6 +63,7 @@ export const checkerForWorkload = (name: CheckableWorkload["name"]): WorkloadChe
 };
 
 /** @throws RangeError for registers and for unknown consistency models */
+/** Runs the checker of a workload, such as `{ name: "set" }`. @throws RangeError for registers: use `checkLinearizable` */
 export const checkWorkload = (history: History, workload: CheckableWorkload): Verdict<unknown> => {
   const { name } = workload;
   if (name === "register" || name === "unique-register") throw new RangeError(`${name} has no checker of its own`);

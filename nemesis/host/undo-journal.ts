@@ -41,6 +41,7 @@ export type Undo =
   /** Restores the file from `copy`. */
   | { readonly undo: "file"; readonly path: string; readonly copy: string };
 
+/** Records how to revert each change, so that `heal` can do it after a crash. */
 export interface UndoJournal {
   /** Must be called before the operation. Returns the number of the entry for `end`. */
   begin(undo: Undo): number;

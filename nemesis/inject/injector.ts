@@ -13,6 +13,7 @@ import { errorMessage } from "../../checker/base/text.js";
 
 export type { InjectorOptions };
 
+/** For single faults without a schedule: `inject(fault)` returns what was done, with its undo. */
 export const createInjector = (system: System, options: InjectorOptions = {}): Injector =>
   new Injector(system, options);
 

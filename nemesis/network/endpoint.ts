@@ -7,6 +7,7 @@
 
 import { connect, Socket } from "node:net";
 
+/** Where a TCP server listens. */
 export interface Address {
   readonly host: string;
   readonly port: number;

@@ -39,6 +39,7 @@ export interface NamespacesOptions {
   readonly isPrivate?: boolean;
 }
 
+/** A network with one Linux network namespace for each node. */
 export interface Namespaces {
   readonly faults: Network;
   /** Address of a node, for other nodes and clients. All its ports are free. For CLIENTS: their address as nodes see it. */
@@ -75,7 +76,7 @@ export async function explainNoNamespaces(): Promise<string | null> {
   }
 }
 
-/** @throws if a program or permission is missing, after undoing what was done */
+/** Creates a network namespace for each node. @throws if a program or permission is missing, after undoing what was done */
 export async function openNamespaces(options: NamespacesOptions): Promise<Namespaces> {
   const { nodes, isPrivate = false } = options;
   if (nodes.length > NODES_MAX) throw new Error(`too many nodes: ${nodes.length} (at most ${NODES_MAX})`);

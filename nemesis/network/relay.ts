@@ -19,6 +19,7 @@ import { type DialOptions, InProcessSocket } from "./in-process-socket.js";
 import type { Framing } from "./message-faults.js";
 import { type LinkMessage, MessageLog, type MessageLogOptions } from "./message-log.js";
 
+/** The nodes that `openLinks` connects, and how. */
 export interface LinksOptions {
   readonly nodes: readonly NodeName[];
   /** Address to listen on. Default 127.0.0.1. */
@@ -50,6 +51,7 @@ export interface InterceptedNode {
   readonly alias: string;
 }
 
+/** TCP proxies between all pairs of nodes, and between the clients and each node. */
 export interface Links
   extends Required<Omit<Network, "packet" | "packetEffects" | "distributions" | "shapesClients" | "unaffected">>,
     Pick<Network, "packet" | "packetEffects"> {

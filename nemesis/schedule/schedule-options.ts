@@ -12,6 +12,7 @@ export type Timing = (typeof TIMINGS)[number];
 export const TARGETS = ["leader", "datacenter", "all"] as const;
 type TargetGroup = (typeof TARGETS)[number];
 
+/** What `drawSchedule` chooses from. The same options give the same schedule. */
 export interface ScheduleOptions {
   readonly kinds: readonly FaultKind[];
   /** Shapes that partitions use in turn, in random order. */

@@ -36,6 +36,7 @@ export type Script =
   | { readonly ok: true; readonly faults: readonly TimedFault[] }
   | { readonly ok: false; readonly problems: readonly ScriptProblem[] };
 
+/** Reads a schedule such as `at 6s kill leader for 2s`, also as YAML or JSON. Returns its faults, or every problem with its line. */
 export function readScript(text: string, options: ScriptOptions): Script {
   const reader = new ScriptReader(options);
   // Text that starts with `at` would be a single string in YAML, so it is read as statements.

@@ -25,6 +25,7 @@ import { ERRORS } from "./outcome.js";
 export const CLIENT_OPERATIONS = ["read", "write", "cas", "transact", "dump"] as const;
 type ClientOperation = (typeof CLIENT_OPERATIONS)[number];
 
+/** A client in any language: a program that reads requests and writes replies, one JSON object per line. */
 export interface ClientProgram {
   readonly command: string;
   /** May contain {host} and {port}, the address of the client's node. */

@@ -18,6 +18,7 @@ type UnknownPolicy = (typeof UNKNOWN_POLICIES)[number];
 /** Options of `kvtest run`. A suite in YAML may also spell them as on the command line (time-limit). */
 export type SuiteFlags = Omit<TestOptions, "expect" | "hosts" | "via">;
 
+/** One test of a suite. */
 export interface TestDefinition {
   readonly name: string;
   /** Override the flags of the suite. */
@@ -47,7 +48,12 @@ export interface SuiteDefinition {
   readonly tests: readonly TestDefinition[];
 }
 
-/** Returns its argument. It exists for type checking and completion in editors. */
+/**
+ * Returns its argument. It exists for type checking and completion in editors.
+ *
+ * @example
+ * export default defineConfig({ tests: [{ name: "kills", run: { nemesis: "kill" } }] });
+ */
 export const defineConfig = (suite: SuiteDefinition): SuiteDefinition => suite;
 
 export interface SuiteTest {

@@ -47,6 +47,7 @@ export type GeneratorStep =
   | { readonly kind: "pending"; readonly until: number | null; readonly next?: Generator }
   | { readonly kind: "op"; readonly op: Invocation; readonly next: Generator };
 
+/** Decides which operation each client does next. It is immutable: `next` and `update` return its successor. */
 export interface Generator {
   next(context: GeneratorContext): GeneratorStep;
   /** Called for every invocation and completion of this generator's processes. */

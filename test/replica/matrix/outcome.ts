@@ -2,15 +2,14 @@
 
 import {
   checkSession,
-  endOf,
   type ConvergenceDetails,
   type History,
   type RunVerdict,
-  type SessionGuarantee,
   type Verdict,
-  worstValidity,
-  copyOperation,
 } from "../../../checker/index.js";
+import { endOf, copyOperation } from "../../../checker/history/operation.js";
+import type { SessionGuarantee } from "../../../checker/consistency/session-details.js";
+import { worstValidity } from "../../../checker/verdict.js";
 import type { JudgedRun } from "../../../src/experiment/figures.js";
 import { type MatrixProperty, PROPERTIES } from "../../../src/config/mode-claims.js";
 import type { SweepTask } from "../../../src/experiment/sweep-plan.js";
