@@ -1,30 +1,16 @@
 /** `kvtest campaign`: runs tests with many seeds, alone or as one of many shards, and combines the results. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { dirname, join, relative } from "node:path";
+import { dirname, join } from "node:path";
 import { Command } from "commander";
 import { formatCount } from "../../checker/base/text.js";
 import { writeFileAtomically, formatRunId } from "../run/archive.js";
 import { duration, integer, parseValue, PERCENT } from "../config/option.js";
 import { type CampaignTest, runShard } from "../experiment/campaign.js";
-import {
-  type CampaignBlock,
-  findShardFiles,
-  type KnownFailure,
-  knownFailureSchema,
-  readShardFile,
-  type ShardFile,
-  type Shard,
-} from "../experiment/campaign-file.js";
+import type { CampaignBlock, KnownFailure, Shard } from "../experiment/campaign-file.js";
 import { formatCampaign, renderCampaign } from "../experiment/campaign-page.js";
-import {
-  hasViolation,
-  judgeCampaign,
-  listKnownFailures,
-  listOpenQuestions,
-  reportCampaign,
-} from "../experiment/campaign-report.js";
+import { judgeCampaign, listKnownFailures } from "../experiment/campaign-report.js";
 import { combineSettings, formatSetting, selectDatabase, type Setting, toArguments } from "../experiment/settings.js";
 import { SUITE_FILES } from "../spec/config-file.js";
 import { loadSuite } from "../suite/load.js";
@@ -43,13 +29,14 @@ import {
   type RunFlagValues,
 } from "./many-settings.js";
 import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";
-import { findChangeSince, readProgramState } from "../experiment/program-state.js";
+import { readProgramState } from "../experiment/program-state.js";
 import type { Database } from "../run/database.js";
 import { hasCustomParts } from "../spec/test.js";
 import { quoteArgument } from "../client/quote-argument.js";
 import { relativePath } from "./progress-text.js";
 import { requireResources } from "./requirements.js";
 import { handleShutdown } from "./signals.js";
+import { judgeShard, mergeResults, readKnown } from "../experiment/campaign-results.js";
 
 interface Flags extends RunFlagValues {
   readonly for?: string;
@@ -203,19 +190,8 @@ async function run(
   }
 }
 
-/** Judges the runs of one shard of several. Whether the campaign passes is decided by `--merge`. */
 function reportShard(file: string, out: string, { json }: Flags): number {
-  const read = readShardFile(file);
-  if ("problem" in read) throw new UsageError("cannot read the results:", [read.problem]);
-  const report = reportCampaign([read]);
-  const problems = [
-    ...(read.isFinished && read.damaged.length === 0
-      ? []
-      : [findChangeSince(read.header.program) ?? "the shard did not finish"]),
-    ...report.tests.flatMap(({ name, failed, error }) => (failed === 0 ? [] : [`${name}: ${error}`])),
-    ...listOpenQuestions(report),
-  ];
-  const status = hasViolation(report) ? "invalid" : problems.length > 0 ? "unknown" : "valid";
+  const { status, report, problems } = judgeShard(file);
   const lines = [
     `${status.toUpperCase()}  ${relativePath(file)}: ${formatCount(report.runs, "run")}`,
     ...problems.map((problem) => `  ${problem}`),
@@ -284,24 +260,6 @@ const describeBlock = (name: string, { runs, invalid, vacuous, failed, error }: 
     ...(vacuous > 0 ? [`${vacuous} vacuous`] : []),
     ...(failed > 0 ? [`${failed} failed (${error})`] : []),
   ].join(", ");
-
-function readKnown(file: string, problems: string[]): readonly KnownFailure[] {
-  if (!existsSync(file)) {
-    problems.push(`--known ${file}: no such file`);
-    return [];
-  }
-  const lines = readFileSync(file, "utf8")
-    .split("\n")
-    .filter((line) => line.trim() !== "");
-  return lines.flatMap((line, i) => {
-    try {
-      return [knownFailureSchema.parse(JSON.parse(line))];
-    } catch {
-      problems.push(`--known ${file}: line ${i + 1} is not a failure of a campaign`);
-      return [];
-    }
-  });
-}
 
 interface CampaignSubject {
   readonly tests: readonly CampaignTest[];
@@ -379,39 +337,12 @@ function toCampaignTest(databases: Databases, setting: Setting, name: string): C
 
 const FAILURES_FILE = "failures.jsonl";
 
-/** The folders of failed runs are relative to the shard's file. */
-const withLinksFrom = (page: string, shard: ShardFile): ShardFile => {
-  const linked = (dir: string | null): string | null =>
-    dir === null ? null : join(relative(page, dirname(shard.file)), dir);
-  const blocks = shard.blocks.map((block) => ({
-    ...block,
-    failures: block.failures.map((failure) => ({ ...failure, dir: linked(failure.dir) })),
-  }));
-  return { ...shard, blocks };
-};
-
 function mergeShards(paths: readonly string[], flags: Flags): number {
   const { html, json } = flags;
   const invalid = paths.filter((path) => !existsSync(path)).map((path) => `${path}: no such file or directory`);
   const unknownMax = parseUnknownMax(flags, invalid);
   if (invalid.length > 0) throw new UsageError("cannot merge:", invalid);
-  const found = findShardFiles(paths);
-  if (found.length === 0) throw new UsageError("cannot merge:", [`${paths.join(", ")}: no results of a campaign`]);
-  const read = found.map(readShardFile);
-  const unreadable = read.flatMap((file) => ("problem" in file ? [file.problem] : []));
-  const files = read.flatMap((file) => ("problem" in file ? [] : [file]));
-  if (files.length === 0) throw new UsageError("cannot merge:", unreadable);
-  const merged = reportCampaign(html === undefined ? files : files.map((file) => withLinksFrom(dirname(html), file)));
-  const change = findChangeSince(merged.header.program);
-  const report = {
-    ...merged,
-    ...(flags.allowUnknown !== undefined && { unknownMax }),
-    problems: [
-      ...merged.problems,
-      ...unreadable,
-      ...(change === null ? [] : [`the results are out of date: ${change}`]),
-    ],
-  };
+  const report = mergeResults(paths, html, flags.allowUnknown === undefined ? undefined : unknownMax);
   const failures = listKnownFailures(report);
   process.stdout.write(
     json === true ? `${JSON.stringify({ status: judgeCampaign(report), ...report })}\n` : `${formatCampaign(report)}\n`,

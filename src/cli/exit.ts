@@ -39,3 +39,5 @@ const isSystemError = (error: unknown): error is Error =>
 
 /** By name, because a user's file may have loaded another copy of the class. */
 const isModelError = (error: unknown): error is Error => error instanceof Error && error.name === "ModelError";
+
+export const warn = (line: string): void => void process.stderr.write(`kvtest: ${line}\n`);

@@ -7,8 +7,8 @@ import { listRuns, type RunSummary, RUN_FILES, isDirectory, writeFileAtomically 
 import { findHistory } from "../run/run-directory.js";
 import { type EmbeddedHistory, renderViewer } from "../report/viewer.js";
 import { truncate } from "../report/chart/format.js";
-import { checkPath } from "./check-command.js";
-import { UsageError } from "./exit.js";
+import { checkEverything } from "../check/check-path.js";
+import { UsageError, warn } from "./exit.js";
 import { integer, parseValue } from "../config/option.js";
 import { printComparison } from "./report-compare.js";
 import { allowOnly, listGivenOptions } from "./given-options.js";
@@ -90,7 +90,7 @@ async function report(
 async function checkAndWriteReport(path = join("runs", "latest"), flags: Flags): Promise<string> {
   if (path === "-" && flags.out === undefined)
     throw new UsageError("cannot create the report:", ["a history from standard input requires --out"]);
-  const result = await checkPath(path);
+  const result = await checkEverything(path, warn);
   const isRun = path !== "-" && isDirectory(path);
   const file = flags.out ?? (isRun ? join(path, RUN_FILES.report) : `${path}.html`);
   await writeReport(file, path, result);

@@ -1,26 +1,20 @@
 /** `kvtest shrink RUN`: finds a smaller and shorter test that still fails. */
 
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { Command } from "commander";
-import type { RunVerdict } from "../../checker/judge.js";
 import { wilsonInterval } from "../../checker/staleness/wilson.js";
 import { RUN_FILES, isDirectory } from "../run/files.js";
 import { readConfig, readVerdict } from "../run/run-directory.js";
-import type { TestConfig } from "../config/flags.js";
 import { duration, integer, parseValue } from "../config/option.js";
 import { describeFault } from "../report/fault-text.js";
 import { formatNumber, formatDuration, formatPercent } from "../report/chart/format.js";
 import { formatCount, toKebabCase } from "../../checker/base/text.js";
-import { SILENT_OBSERVER } from "../run/observer.js";
-import { findUnsupportedFaults } from "../spec/fault-schedule.js";
-import { run } from "../run/run.js";
-import { refutedClaims, refutesAny, reproduceInRuns, reproduceInSimulation } from "../experiment/reproduce.js";
+import { refutedClaims } from "../experiment/reproduce.js";
 import type { PlannedTest } from "../experiment/fewer-nodes.js";
-import { shrinkTest, type ShrunkTest, type CandidateResult } from "../experiment/shrink.js";
+import type { CandidateResult } from "../experiment/shrink.js";
 import { findRecordedCode, nameDatabase, needsUserCode } from "../spec/database.js";
-import { loadSuiteCode, type SuiteCode } from "../suite/suite-database.js";
+import { loadSuiteCode } from "../suite/suite-database.js";
 import { readRecordedTest } from "../spec/faults.js";
 import { isRegister } from "../workload/workload.js";
 import { EXIT, UsageError } from "./exit.js";
@@ -28,8 +22,8 @@ import { requireResources } from "./requirements.js";
 import { handleShutdown, type Shutdown } from "./signals.js";
 import { quoteArgument } from "../client/quote-argument.js";
 import { likeCommand } from "./repeat-command.js";
-import type { TestCode } from "../run/database.js";
 import { hasCustomParts } from "../spec/test.js";
+import { type InvalidRun, shrinkInvalidRun, type ShrinkResult, TRIES } from "../experiment/shrink-run.js";
 
 interface Flags {
   readonly runs?: string;
@@ -44,8 +38,6 @@ interface Flags {
   readonly json?: boolean;
   readonly quiet?: boolean;
 }
-
-const TRIES = { simulated: "10", real: "3" } as const;
 
 export function shrinkCommand(version: string): Command {
   return new Command("shrink")
@@ -81,16 +73,6 @@ occur again, 254 invalid input`,
     .action(async (path: string, flags: Flags) => {
       process.exitCode = await shrinkRun(path, flags, version);
     });
-}
-
-interface InvalidRun {
-  readonly dir: string;
-  readonly plannedTest: PlannedTest;
-  /** Claims that the run violated. */
-  readonly violated: readonly string[];
-  readonly code: TestCode;
-  /** Absent: the code does not come from a suite. */
-  readonly suite?: SuiteCode["suite"];
 }
 
 const refuse = (...problems: readonly string[]): never => {
@@ -151,121 +133,32 @@ async function shrinkRun(path: string, flags: Flags, version: string): Promise<n
   const timer = setTimeout(() => timeout.abort(), withinMs);
   const stop = AbortSignal.any([shutdown.signal, timeout.signal]);
   try {
-    const context = { invalidRun, tries, confirm, stop, shutdown, flags, version };
-    const found = (flags.real === true ? null : await shrinkInSimulation(context)) ?? (await shrinkInRuns(context));
-    return printResult(context, found);
+    const result = await shrinkInvalidRun({
+      invalidRun,
+      tries,
+      confirm,
+      stop,
+      isReal: flags.real === true,
+      run: {
+        out: flags.out ?? dirname(invalidRun.dir),
+        version,
+        command: (dir) => likeCommand(relative(process.cwd(), dir), invalidRun.suite ?? null, flags),
+        signal: shutdown.signal,
+        onCluster: (cluster) => shutdown.onEmergency(() => cluster.killNow()),
+      },
+      onCandidate: printProgress(flags),
+      onFallback: () =>
+        void (flags.quiet === true || process.stderr.write("no simulation fails; trying real processes\n")),
+    });
+    return printResult(invalidRun, result, flags, shutdown);
   } finally {
     clearTimeout(timer);
     shutdown.release();
   }
 }
 
-interface ShrinkContext {
-  readonly invalidRun: InvalidRun;
-  readonly tries: number | null;
-  readonly confirm: number;
-  /** Ctrl-C or the end of --within: no more candidates. */
-  readonly stop: AbortSignal;
-  readonly shutdown: Shutdown;
-  readonly flags: Flags;
-  readonly version: string;
-}
-
-interface ShrinkResult extends ShrunkTest {
-  readonly isSimulated: boolean;
-  /** Runs of the smallest test, and how many of them failed. */
-  readonly runs: number;
-  readonly failures: number;
-  /** Runs per candidate. */
-  readonly tries: number;
-  /** Directory of a run of the smallest test that failed; null if none did. */
-  readonly dir: string | null;
-}
-
-async function shrinkInSimulation(context: ShrinkContext): Promise<ShrinkResult | null> {
-  const { invalidRun, tries, confirm, stop } = context;
-  const { test, schedule } = invalidRun.plannedTest;
-  if (test.protocol.mode === "external" || hasCustomParts(test)) return null;
-  const plannedTest: PlannedTest = { test: { ...test, simulated: true }, schedule };
-  if (findUnsupportedFaults(plannedTest.test, schedule.faults).length > 0 || !test.fsync) return null;
-  const attempts = tries ?? Number(TRIES.simulated);
-  const reproduce = reproduceInSimulation(invalidRun.violated, attempts, stop);
-  const found = await shrinkTest({ plannedTest, reproduce, signal: stop, onCandidate: printProgress(context) });
-  if (found === null) {
-    if (context.flags.quiet !== true) process.stderr.write("no simulation fails; trying real processes\n");
-    return null;
-  }
-  let failures = 0;
-  for (let i = 0; i < confirm; i++) {
-    const one = { ...found.plannedTest, test: { ...found.plannedTest.test, seed: (found.seed + i) % 2 ** 32 } };
-    if ((await reproduceInSimulation(invalidRun.violated, 1, context.shutdown.signal)(one)) !== null) failures++;
-  }
-  const last = await runOnce(context, found.plannedTest, found.seed, outputDirectory(context));
-  const dir = refutesAny(last.verdict, invalidRun.violated) ? last.dir : null;
-  return { ...found, isSimulated: true, runs: confirm, failures, tries: attempts, dir };
-}
-
-async function shrinkInRuns(context: ShrinkContext): Promise<ShrinkResult | null> {
-  const { invalidRun, tries, confirm, stop, shutdown } = context;
-  const { simulated: _, ...test } = invalidRun.plannedTest.test;
-  const plannedTest: PlannedTest = { ...invalidRun.plannedTest, test };
-  const attempts = tries ?? Number(TRIES.real);
-  const reproduce = reproduceInRuns(invalidRun.violated, attempts, stop, (one) => runAndDelete(context, one));
-  const onCandidate = printProgress(context);
-  const found = await shrinkTest({ plannedTest, reproduce, signal: stop, isCostly: true, onCandidate });
-  if (found === null) return null;
-  let failures = 0;
-  let dir: string | null = null;
-  let runs = 0;
-  for (; runs < confirm && !shutdown.signal.aborted; runs++) {
-    const finished = await runOnce(context, found.plannedTest, found.seed, outputDirectory(context));
-    const isFailed = refutesAny(finished.verdict, invalidRun.violated);
-    if (isFailed) failures++;
-    // Keeps the first failed run only.
-    if (isFailed && dir === null) dir = finished.dir;
-    else rmSync(finished.dir, { recursive: true, force: true });
-  }
-  return { ...found, isSimulated: false, runs, failures, tries: attempts, dir };
-}
-
-const outputDirectory = ({ flags, invalidRun }: ShrinkContext): string => flags.out ?? dirname(invalidRun.dir);
-
-/** Runs a test in a temporary directory and returns only the verdict. */
-async function runAndDelete(context: ShrinkContext, one: PlannedTest): Promise<RunVerdict> {
-  const out = mkdtempSync(join(tmpdir(), "kvtest-shrink-"));
-  try {
-    return (await runOnce(context, one, one.test.seed, out)).verdict;
-  } finally {
-    rmSync(out, { recursive: true, force: true });
-  }
-}
-
-async function runOnce(
-  { invalidRun, shutdown, flags, version }: ShrinkContext,
-  { test, schedule }: PlannedTest,
-  seed: number,
-  out: string,
-) {
-  const { code, suite = null } = invalidRun;
-  const kinds = [...new Set(schedule.faults.map(({ fault }) => fault.f))];
-  const own: TestConfig = { ...test, seed, nemesis: { ...test.nemesis, faults: kinds } };
-  return run({
-    test: own,
-    schedule,
-    code,
-    ...(suite && { suite }),
-    out,
-    version,
-    command: (dir) => likeCommand(relative(process.cwd(), dir), suite, flags),
-    signal: shutdown.signal,
-    observer: SILENT_OBSERVER,
-    allowVacuous: true,
-    onCluster: (cluster) => shutdown.onEmergency(() => cluster.killNow()),
-  });
-}
-
 const printProgress =
-  ({ flags }: ShrinkContext) =>
+  (flags: Flags) =>
   ({ plannedTest, seed, count }: CandidateResult): void => {
     if (flags.quiet === true || flags.json === true) return;
     const result = seed === null ? "passes" : "fails";
@@ -282,7 +175,7 @@ const describeSize = ({ test, schedule }: PlannedTest): string =>
     ...(isRegister(test.workload) ? [formatCount(test.workload.keys, "key")] : []),
   ].join(", ");
 
-function printResult({ invalidRun, flags, shutdown }: ShrinkContext, result: ShrinkResult | null): number {
+function printResult(invalidRun: InvalidRun, result: ShrinkResult | null, flags: Flags, shutdown: Shutdown): number {
   if (result === null) {
     if (flags.json === true) process.stdout.write(`${JSON.stringify({ reproduced: false })}\n`);
     else process.stdout.write("the violation did not occur again; it may be rare, so try a higher --runs\n");

@@ -5,7 +5,7 @@ import { isDirectory, writeFileAtomically } from "../run/archive.js";
 import { readNodeLogs } from "../run/node-logs.js";
 import { readMessages } from "../run/run-directory.js";
 import { renderReport } from "../report/report.js";
-import type { CheckResult } from "./check-command.js";
+import type { CheckResult } from "../check/check-path.js";
 
 /** `path`: the run directory or history, or - for standard input. */
 export async function writeReport(file: string, path: string, result: CheckResult): Promise<void> {

@@ -17,7 +17,7 @@ const LEVELS: readonly (readonly string[])[] = [
   ["src/run"],
   ["src/adapter", "src/maelstrom", "src/reference"],
   ["src/spec"],
-  ["src/doctor"],
+  ["src/check", "src/doctor"],
   ["src/experiment", "src/serve", "src/shell", "src/suite"],
   ["src/build", "src/cli", "src/index", "src/vitest"],
 ];

@@ -13,9 +13,9 @@ import { importUserModule } from "../spec/user-module.js";
 import { isDirectory } from "../run/files.js";
 import { isRunDirectory } from "../run/history-file.js";
 import type { FaultSchedule, RunConfig } from "../config/config.js";
-import { type CheckSubject, type SubjectFlags, parseCheckSubject } from "./check-subject.js";
-import { readModel } from "./check-model.js";
-import { UsageError } from "./exit.js";
+import { type CheckSubject, type SubjectFlags, parseCheckSubject } from "./subject.js";
+import { readModel } from "./model.js";
+import { UsageError } from "../core/usage-error.js";
 
 export interface CheckFlags extends SubjectFlags {
   readonly json?: boolean;
@@ -49,11 +49,13 @@ export interface CheckCommandOptions {
   readonly run: CheckedRun | null;
 }
 
+export type Warn = (line: string) => void;
+
 /** @throws UsageError with all problems */
-export async function readCheckOptions(path: string, flags: CheckFlags): Promise<CheckCommandOptions> {
+export async function readCheckOptions(path: string, flags: CheckFlags, warn: Warn): Promise<CheckCommandOptions> {
   const problems: string[] = [];
   if (path !== "-" && !existsSync(path)) problems.push(`${path}: no such file or directory`);
-  const run = isRunDirectory(path) ? await runFrom(path, problems) : null;
+  const run = isRunDirectory(path) ? await runFrom(path, problems, warn) : null;
   const stepsMax = stepsOf(flags.budget, problems);
   const model = await readModel(flags, problems);
   if (flags.order === true && flags.json !== true) problems.push("--order: requires --json");
@@ -152,7 +154,7 @@ function streamProblems(path: string, flags: CheckFlags): readonly string[] {
   ];
 }
 
-async function runFrom(dir: string, problems: string[]): Promise<CheckedRun | null> {
+async function runFrom(dir: string, problems: string[], warn: Warn): Promise<CheckedRun | null> {
   // Loaded on demand, because validating a configuration takes longer to load than checking most histories.
   const { findHistory, readConfig, readFaultSchedule } = await import("../run/run-directory.js");
   const config = readConfig(dir);
@@ -162,7 +164,7 @@ async function runFrom(dir: string, problems: string[]): Promise<CheckedRun | nu
   if (!config.ok || !schedule.ok || wrong.length > 0) return null;
   const { describeChangedHistory } = await import("../run/fingerprint.js");
   const changed = describeChangedHistory(dir);
-  if (changed !== null) process.stderr.write(`kvtest: ${changed}\n`);
+  if (changed !== null) warn(changed);
   return { config: config.value, schedule: schedule.value };
 }
 

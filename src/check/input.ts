@@ -7,7 +7,7 @@ import { columnsOf } from "../../checker/history/operation-columns.js";
 import type { Format, ReadResult } from "../../checker/history/reader.js";
 import { OPERATIONS_BY_MODEL } from "../../checker/history/suggest-model.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
-import { UsageError } from "./exit.js";
+import { UsageError } from "../core/usage-error.js";
 import { formatCount } from "../../checker/base/text.js";
 
 export interface Input {
