@@ -39,7 +39,7 @@ export { casRegister, register } from "./model/register.js";
 export { type ModelSpec, type NondeterministicModelSpec, defineModel } from "./model/user.js";
 export type { ConvergenceDetails } from "./run/convergence-details.js";
 export { checkConvergence } from "./run/convergence.js";
-export type { Quantiles, PerformanceDetails } from "./run/performance-details.js";
+export type { Figures, KindFigures, Latency, PerformanceDetails } from "./run/performance-details.js";
 export { checkPerformance, measurePerformance } from "./run/performance.js";
 export { checkVacuity } from "./run/vacuity.js";
 export { checkAtomicity } from "./staleness/atomicity.js";

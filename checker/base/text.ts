@@ -46,4 +46,19 @@ export const formatDuration = (ms: number): string => {
   return `${Math.floor(seconds / 60)}${SPACE}min${SPACE}${String(seconds % 60).padStart(2, "0")}${SPACE}s`;
 };
 
+/** 0..1 -> `12.4 %`. Never rounds to `0 %` or `100 %`. */
+export const formatPercent = (share: number): string => {
+  if (share === 0) return `0${SPACE}%`;
+  if (share === 1) return `100${SPACE}%`;
+  const hundred = share * 100;
+  if (hundred < 0.01) return `<${SPACE}0.01${SPACE}%`;
+  if (hundred > 99.99) return `>${SPACE}99.99${SPACE}%`;
+  const digits = hundred < 0.1 || hundred > 99.9 ? 2 : 1;
+  return `${hundred.toFixed(digits)}${SPACE}%`;
+};
+
+/** Operations per second. */
+export const formatRate = (perSecond: number): string =>
+  `${perSecond >= 100 ? formatNumber(Math.round(perSecond)) : trimZero(perSecond.toFixed(1))}/s`;
+
 const trimZero = (digits: string): string => digits.replace(/\.0$/, "");

@@ -1,51 +1,103 @@
-/** Details of the statistics verdict: latency, throughput and availability. */
+/** The measurements of a history: details of the verdict "statistics". Null always means "not measured". */
 
-export interface Quantiles {
-  readonly count: number;
-  /** Milliseconds. */
-  readonly p50: number;
-  readonly p95: number;
-  readonly p99: number;
-  readonly max: number;
-  readonly mean: number;
+export const OPERATION_KINDS = ["read", "write"] as const;
+/** An operation is a write if it can change something. */
+export type OperationKind = (typeof OPERATION_KINDS)[number];
+/** Null for a kind of which the history has no operation. */
+export type ByKind<T> = { readonly [kind in OperationKind]: T | null };
+
+/** Milliseconds since the start of the run. */
+export interface TimeRange {
+  readonly fromMs: number;
+  readonly toMs: number;
 }
 
-export interface PerformanceDetails {
-  readonly operations: number;
+export interface LatencyValue {
+  readonly ms: number;
+  /** It falls among timeouts, so the true value is higher. */
+  readonly isLowerBound: boolean;
+  /** Too few operations were sent for this statistic: p99 needs 100, p95 needs 20, the others 10. */
+  readonly hasFewSamples: boolean;
+}
+
+export const LATENCY_STATISTICS = ["p50", "p95", "p99", "max", "mean"] as const;
+export type LatencyStatistic = (typeof LATENCY_STATISTICS)[number];
+
+/** Percentiles, maximum and mean of the operations of one kind. */
+export type Latency = {
+  /** Operations that succeeded or timed out. */
+  readonly samples: number;
+} & { readonly [name in LatencyStatistic]: LatencyValue };
+
+/** Of one kind of operation, in the whole main phase or in some periods of it. */
+export interface Figures {
+  /** The length of the periods. Null, like all times: the history has no times. */
+  readonly durationMs: number | null;
+  /** Operations that were in progress during the periods, by outcome. */
   readonly ok: number;
   readonly fail: number;
   readonly info: number;
+  /** Of `fail`: the database answered no, to a compare-and-set or because of a conflict. */
+  readonly rejected: number;
+  /** Operations that were due but had no free client. Null: the history has no due times. */
+  readonly unsent: number | null;
+  /** Operations per second that succeeded within the periods. */
+  readonly throughput: number | null;
+  readonly latency: Latency | null;
+  /** The share of the time in which a client was served, 0..1: the mean over the clients. */
+  readonly availability: number | null;
+  /** Time in which no client was served: the sum of the outages, and the longest one. */
+  readonly unavailableMs: number | null;
+  readonly longestOutageMs: number | null;
+}
+
+/** Of the operations that were sent to one node, or by the clients in one data centre. */
+export interface PlaceFigures {
+  readonly name: string;
+  /** For a node: from the first request that it got to the last. */
   readonly durationMs: number;
-  /** ok operations per second from the first invocation to the last event. */
-  readonly rate: number;
-  /** Share of operations that were answered, 0..1: ok, or a cas that did not match. */
-  readonly availability: number;
-  /** Availability while at least one fault was active; null if there was none. */
-  readonly availabilityUnderFault: number | null;
-  /** The longest time without an ok operation, and its start in ms since the start of the run. */
-  readonly longestOutageMs: number;
-  readonly longestOutageAtMs: number;
-  readonly byF: {
-    readonly [f: string]: {
-      readonly ok: number;
-      readonly fail: number;
-      readonly info: number;
-      readonly latency: Quantiles | null;
-    };
-  };
+  readonly availability: number | null;
+  readonly latency: Latency | null;
+}
+
+/** The operations that began in a window of time. */
+export interface LatencyWindow extends TimeRange {
+  readonly latency: Latency;
+}
+
+/** Of the reads or of the writes, in the whole main phase. */
+export interface KindFigures extends Figures {
+  /** Null: there was no such time. */
+  readonly duringFaults: Figures | null;
+  readonly outsideFaults: Figures | null;
+  /** Periods of at least 200 ms in which no client was served. */
+  readonly outages: readonly TimeRange[];
+  readonly nodes: readonly PlaceFigures[];
+  readonly datacenters: readonly PlaceFigures[];
+  /** Up to 60 windows of equal length. Those without a latency are left out. */
+  readonly windows: readonly LatencyWindow[];
+}
+
+export interface FaultImpact {
+  /** The outages that overlap the fault, from its beginning until they end or the next fault begins. */
+  readonly outageMs: number;
+  /** From the end of the fault until every client was served again. Null: not before the main phase ended. */
+  readonly recoveryMs: number | null;
+}
+
+/** A kind is null if none of its operations was in progress during the fault or its outages. */
+export interface FaultFigures extends TimeRange, ByKind<FaultImpact> {
+  readonly id: string;
+  /** Such as "partition". */
+  readonly f: string;
+}
+
+/** The result of `measurePerformance`. */
+export interface PerformanceDetails extends ByKind<KindFigures> {
+  /** The main phase, from its first operation. */
+  readonly span: TimeRange | null;
+  /** In the order of their beginnings. */
+  readonly faults: readonly FaultFigures[];
   /** Number of operations by error name. */
   readonly errors: { readonly [error: string]: number };
-  /** Width of a window in ms. It depends on the length of the history, so that there are 20 to 120 windows. */
-  readonly windowMs: number;
-  /** One row for each window, f and outcome with at least one completion. */
-  readonly windows: readonly {
-    readonly atMs: number;
-    readonly f: string;
-    readonly type: "ok" | "fail" | "info";
-    readonly count: number;
-    readonly p50: number;
-    readonly p95: number;
-    readonly p99: number;
-    readonly max: number;
-  }[];
 }

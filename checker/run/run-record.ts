@@ -10,6 +10,7 @@ import { columnsOf } from "../history/operation-columns.js";
 export type RunEventValues = {
   readonly start: RunPlan;
   readonly exit: NodeExit;
+  readonly unsent: readonly UnsentEntry[];
   /** All faults have ended. What follows is the final phase. */
   readonly final: null;
   /** Every final read has succeeded. */
@@ -29,7 +30,21 @@ export type RunPlan = {
   readonly operations?: { readonly [f: string]: Json };
   /** Whether kvtest would notice that a node exits. */
   readonly seesExits: boolean;
+  readonly load?: Load;
 };
+
+/** What the clients are asked to do in the main phase. */
+export type Load = {
+  readonly clients: number;
+  readonly timeLimitMs: number;
+  /** Operations per second. Null: as many as possible, so none is ever due. */
+  readonly rate: number | null;
+  /** The data centre of each client. Empty: there is only one. */
+  readonly datacenters: readonly string[];
+};
+
+/** Numbers of operations that were due but not sent, with the invocation of the operation that was in their way. */
+export type UnsentEntry = readonly [index: number, reads: number, writes: number];
 
 /** A node that ended although kvtest did not stop it, or that did not start again. */
 export type NodeExit = {
@@ -88,6 +103,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     allowIdleFaults: plan["allowIdleFaults"] === true,
     ...(isObject(operations) && { operations }),
     seesExits: plan["seesExits"] === true,
+    load: parseLoad(plan["load"]),
     exits: run.filter(({ f }) => f === "exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
     finalFrom: last("final")?.index ?? null,
     hasFinalReads: last("final-reads") !== undefined,
@@ -106,6 +122,26 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     end: interrupted === true ? "interrupted" : interrupted === false && last("start") ? "complete" : "missing",
   };
 });
+
+function parseLoad(value: Json | undefined): Load | undefined {
+  const { clients, timeLimitMs, rate, datacenters } = fieldsOf(value);
+  if (!isCount(clients) || clients === 0 || typeof timeLimitMs !== "number") return undefined;
+  return { clients, timeLimitMs, rate: typeof rate === "number" ? rate : null, datacenters: textsOf(datacenters) };
+}
+
+/** Each becomes a sample of the latency, so a forged count must not exhaust the memory. */
+const UNSENT_MAX = 2e7;
+
+/** Null if the history has no due times, or malformed counts. */
+export function readUnsent(history: History): readonly UnsentEntry[] | null {
+  if ((readRunRecord(history)?.load?.rate ?? null) === null) return null;
+  const entries = (history.run ?? []).flatMap(({ f, value }) => (f !== "unsent" ? [] : isArray(value) ? value : null));
+  const isEntry = (entry: Json): entry is UnsentEntry => isArray(entry) && entry.length === 3 && entry.every(isCount);
+  if (!entries.every(isEntry)) return null;
+  return entries.reduce((sum, [, reads, writes]) => sum + reads + writes, 0) <= UNSENT_MAX ? entries : null;
+}
+
+const isCount = (value: Json | undefined): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
 
 function parseExit(value: Json): NodeExit {
   const { node, state, status, log, allowed } = fieldsOf(value);

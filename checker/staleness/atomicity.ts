@@ -1,8 +1,7 @@
 /** Measures how far a history is from atomic: in versions (k), in staleness (Δ) and in clock skew (Γ). */
 
 import { formatValue } from "../history/canonical.js";
-import type { Quantiles } from "../run/performance-details.js";
-import { quantiles } from "../quantile.js";
+import { type Quantiles, quantiles } from "../quantile.js";
 import { eventsOf, type History, type Operation } from "../history/operation.js";
 import type { Validity, Verdict } from "../verdict.js";
 import {
@@ -267,7 +266,7 @@ const measureTimes = (
     gammaMs: keys.length === 0 ? null : gamma / 1e6,
     values,
     valuesInvolved: isComplete ? scores.length : null,
-    gammaByValueMs: isComplete ? quantiles(Float64Array.from(scores)) : null,
+    gammaByValueMs: isComplete ? quantiles(scores) : null,
   };
 };
 

@@ -13,7 +13,7 @@ export interface StaleRead {
   /** Lower bounds: how long before the read the value was overwritten, and by how many newer writes. */
   readonly staleForMs: number;
   readonly versionsBehind: number;
-  /** Event index of the invocation of the newer write that completed first. */
+  /** Event index of the invocation of the newer write that was acknowledged first. */
   readonly overwrittenBy: number;
 }
 
@@ -28,9 +28,11 @@ export interface UnreadWriteDetails {
 
 /** The `details` of `checkStaleness`. */
 export interface StalenessDetails {
-  /** ok reads that were checked, and how many of them are stale. */
+  /** ok reads that were checked, and how many of them missed a write that had been acknowledged. */
   readonly reads: number;
   readonly stale: number;
+  /** Reads that missed no acknowledged write, but one that another read had already returned. They are not stale. */
+  readonly inversions: number;
   /** stale / reads, 0..1, with its 95 % Wilson interval; null if there were no reads. */
   readonly share: number | null;
   readonly interval: readonly [number, number] | null;

@@ -27,6 +27,11 @@ export const NOBODY = -1;
 export interface ReadBounds {
   /** Per read: position of the earliest overwriter, or FRESH, or UNWRITTEN. */
   readonly overwriter: Int32Array;
+  /**
+   * Per read: position of the overwriter that was acknowledged first, if that was before the read began; otherwise FRESH.
+   * Such a read is stale. A read with only other overwriters is an inversion.
+   */
+  readonly missed: Int32Array;
   /** Per read: number of overwriters. */
   readonly versionsBehind: Int32Array;
   /** Per read: number of writes that it may have read from. The initial value counts as a write. */
@@ -64,10 +69,12 @@ const computeBounds = (register: Register, { readsProve }: BoundOptions): ReadBo
   rankCandidates(found);
   const count = readSpans.rows.length;
   const overwriter = new Int32Array(count).fill(FRESH);
+  const missed = new Int32Array(count).fill(FRESH);
   const candidates = new Int32Array(count);
   const inPlaceBy = new Int32Array(count).fill(NOBODY);
   const { provenBy, provenAt } = collectProofs(writeSpans.rows.length, found);
   const earliest = earliestInPlaceFrom(provenAt);
+  const earliestAcknowledged = earliestInPlaceFrom(writeSpans.end);
   // Position of the first write invoked after F, for the stale reads.
   const after = new Int32Array(count);
 
@@ -88,11 +95,13 @@ const computeBounds = (register: Register, { readsProve }: BoundOptions): ReadBo
     const first = from < earliest.length ? earliest[from]! : -1;
     if (first === -1 || provenAt[first]! >= readSpans.start[i]!) continue;
     overwriter[i] = first;
+    const acknowledged = earliestAcknowledged[from]!;
+    if (acknowledged !== -1 && writeSpans.end[acknowledged]! < readSpans.start[i]!) missed[i] = acknowledged;
     after[i] = from;
     inPlaceBy[i] = found.by[source]!;
   }
   const versionsBehind = countOverwriters(register, { overwriter, after, provenAt });
-  return { overwriter, versionsBehind, candidates, provenBy, provenAt, inPlaceBy };
+  return { overwriter, missed, versionsBehind, candidates, provenBy, provenAt, inPlaceBy };
 };
 
 /**

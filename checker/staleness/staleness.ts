@@ -1,4 +1,4 @@
-/** Finds stale reads: reads that return a value which was overwritten before they began. */
+/** Finds stale reads: reads that missed a write which had been acknowledged before they began. */
 
 import { formatValue } from "../history/canonical.js";
 import { eventsOf, type History, type Operation } from "../history/operation.js";
@@ -21,13 +21,13 @@ const LOST_MAX = 100;
 /**
  * Finds stale reads, each with lower bounds in milliseconds and in versions.
  *
- * Sound: `invalid` is a proof. A read is stale only if a newer write lies between the write that it returned and the read,
- * which is impossible in a linearizable history; versions + 1 never exceeds the smallest k for which the history is
+ * Sound: `invalid` is a proof. A read is stale only if an acknowledged write lies between the write that it returned and the
+ * read, which is impossible in a linearizable history; versions + 1 never exceeds the smallest k for which the history is
  * k-atomic. Not complete: `valid` means that no single read is proven stale, but several reads together may still
  * contradict each other. The proof uses the order of events; recorded times only express the gap in milliseconds.
  *
  * A successful cas counts as a read of its first argument and a write of its second. An `info` write may take effect at
- * any time after its invocation, and overwrites nothing until a read has returned it. The initial value of a key is null.
+ * any time after its invocation, so missing it is not stale. After a read has returned it, that is an inversion. The initial value of a key is null.
  * If a value was written several times, the read is compared with the newest write that it can have seen. Reads of keys
  * that other operations changed are not checked (`ambiguous`). Reads of phantom values are not stale but wrong; without
  * any stale read they make the verdict `unknown`.
@@ -36,7 +36,7 @@ const LOST_MAX = 100;
  */
 export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
   const registers = registersOf(history);
-  const tally: Tally = { reads: 0, ambiguous: 0, several: 0, unwritten: null, found: [], lost: [] };
+  const tally: Tally = { reads: 0, ambiguous: 0, several: 0, inversions: 0, unwritten: null, found: [], lost: [] };
   for (const register of registers) {
     if (register.isForeign) tally.ambiguous += register.reads.length;
     else {
@@ -49,16 +49,11 @@ export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
   return {
     checker: "fresh",
     status: worst !== undefined ? "invalid" : tally.reads === 0 || tally.unwritten !== null ? "unknown" : "valid",
-    because: worst === undefined ? describeNoStaleRead(tally) : describeWorstRead(worst, tally),
+    because: `${worst === undefined ? describeNoStaleRead(tally) : describeWorstRead(worst, tally)}${describeInversions(tally)}`,
     witness:
       worst === undefined
         ? []
-        : eventsOf([
-            worst.read,
-            worst.overwriter,
-            worst.overwriterProof,
-            ...(worst.valueProof === null ? [] : [worst.valueProof]),
-          ]),
+        : eventsOf([worst.read, worst.overwriter, ...(worst.valueProof === null ? [] : [worst.valueProof])]),
     details: { ...detailsOf(tally), visibility: measureVisibility(history) },
   };
 };
@@ -67,8 +62,7 @@ interface Found {
   readonly stale: StaleRead;
   readonly read: Operation;
   readonly overwriter: Operation;
-  /** Operations whose completion proves that the overwriter, and the returned value, had been written. */
-  readonly overwriterProof: Operation;
+  /** The operation whose completion proves that the returned value had been written. */
   readonly valueProof: Operation | null;
 }
 
@@ -76,6 +70,7 @@ interface Tally {
   reads: number;
   ambiguous: number;
   several: number;
+  inversions: number;
   unwritten: { readonly count: number; readonly first: Operation } | null;
   readonly found: Found[];
   readonly lost: UnreadWrite[];
@@ -92,18 +87,16 @@ const judgeReads = (register: Register, tally: Tally): void => {
     }
     tally.reads++;
     if (bounds.candidates[i]! > 1) tally.several++;
-    const found = position === FRESH ? null : describeStaleRead(register, bounds, i, position);
-    if (found !== null) tally.found.push(found);
+    if (bounds.missed[i] !== FRESH) tally.found.push(describeStaleRead(register, bounds, i));
+    else if (position !== FRESH) tally.inversions++;
   }
 };
 
-const describeStaleRead = (register: Register, bounds: ReadBounds, i: number, position: number): Found | null => {
-  const read = register.reads[i];
-  const overwriter = register.writes[position];
-  if (read === undefined || overwriter === undefined || bounds.provenBy[position] === NOBODY) return null;
-  const overwriterProof = register.operation(bounds.provenBy[position]!);
+const describeStaleRead = (register: Register, bounds: ReadBounds, i: number): Found => {
+  const read = register.reads[i]!;
+  const overwriter = register.writes[bounds.missed[i]!]!;
   const source = bounds.inPlaceBy[i]!;
-  const since = overwriterProof.completedTime ?? read.invokedTime;
+  const since = overwriter.completedTime ?? read.invokedTime;
   const stale: StaleRead = {
     invoked: read.invoked,
     key: read.key,
@@ -117,7 +110,6 @@ const describeStaleRead = (register: Register, bounds: ReadBounds, i: number, po
     stale,
     read,
     overwriter,
-    overwriterProof,
     valueProof: source === NOBODY ? null : register.operation(source),
   };
 };
@@ -128,6 +120,7 @@ const detailsOf = (tally: Tally): StalenessDetails => {
   return {
     reads,
     stale: found.length,
+    inversions: tally.inversions,
     share: reads === 0 ? null : found.length / reads,
     interval: reads === 0 ? null : wilsonInterval(found.length, reads),
     ambiguous: tally.ambiguous,
@@ -168,6 +161,11 @@ const describeNoStaleRead = ({ reads, ambiguous, unwritten }: Tally): string => 
   return `None of ${formatCount(reads, "read")} is proven stale (95 % confidence: at most ${formatPercent(wilsonInterval(0, reads)[1])} of such reads are)${left}.`;
 };
 
+const describeInversions = ({ inversions }: Tally): string =>
+  inversions === 0
+    ? ""
+    : ` ${formatCount(inversions, "read")} missed only a write in progress that another read had returned (inversions).`;
+
 const describeUnreadWrites = (lost: readonly UnreadWrite[]): string => {
   const [first] = lost;
   if (first === undefined) return "";
@@ -180,12 +178,9 @@ const describeUnreadWrites = (lost: readonly UnreadWrite[]): string => {
 };
 
 const describeWorstRead = (worst: Found, { found, reads, lost }: Tally): string => {
-  const { read, overwriter, overwriterProof, stale } = worst;
+  const { read, overwriter, stale } = worst;
   const newer = formatValue(valueWritten(overwriter));
-  const overwritten =
-    overwriterProof === overwriter
-      ? `client ${overwriter.process}'s ${overwriter.f} ${overwriter.f === "cas" ? "to" : "of"} ${newer} (#${overwriter.invoked}) had completed`
-      : `client ${overwriterProof.process} had read the newer value ${newer} (#${overwriterProof.invoked})`;
+  const overwritten = `client ${overwriter.process}'s ${overwriter.f} ${overwriter.f === "cas" ? "to" : "of"} ${newer} (#${overwriter.invoked}) had completed`;
   const [low, high] = wilsonInterval(found.length, reads);
   const share = `${formatPercent(found.length / reads)}, 95 % interval ${formatPercent(low).slice(0, -2)}-${formatPercent(high)}`;
   return (

@@ -90,10 +90,10 @@ const kindsOf = (history: History): Uint8Array => {
   const kinds = new Uint8Array(columnsOf(history).count);
   for (const register of registersOf(history)) {
     if (register.isForeign) continue;
-    const { overwriter } = computeReadBounds(register);
+    const { overwriter, missed } = computeReadBounds(register);
     const { readSpans, writeSpans } = register;
     for (let i = 0; i < overwriter.length; i++) {
-      if (overwriter[i] !== UNWRITTEN) kinds[readSpans.rows[i]!]! |= overwriter[i] === FRESH ? READ : READ | STALE;
+      if (overwriter[i] !== UNWRITTEN) kinds[readSpans.rows[i]!]! |= missed[i] === FRESH ? READ : READ | STALE;
     }
     for (let i = 0; i < writeSpans.rows.length; i++) {
       if (writeSpans.end[i] !== Number.POSITIVE_INFINITY) kinds[writeSpans.rows[i]!]! |= WRITE;

@@ -66,7 +66,7 @@ function formatComparison({ a, b, settings, checkers, figures }: Comparison): st
 }
 
 const shown = (row: ComparedFigure, side: "a" | "b"): string =>
-  `${row.better === side ? "* " : "  "}${formatFigure(row, row[side])}`;
+  `${row.better === side ? "* " : "  "}${formatFigure(row, side)}`;
 
 const CELL_MAX = 34;
 const cutTo = (text: string): string => (text.length <= CELL_MAX ? text : `${text.slice(0, CELL_MAX - 1)}…`);

@@ -5,10 +5,13 @@ import { drawOperations } from "../../checker/counterexample/picture.js";
 import type { IsolationDetails, ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
 import { describeVerdict, isEvidence, nameProperty, type RunVerdict } from "../../checker/judge.js";
 import { describeLostWrites } from "../../checker/run/lost-writes.js";
+import { OPERATION_KINDS } from "../../checker/run/performance-details.js";
+import { describeAvailability, describeFigures } from "../../checker/run/performance-text.js";
 import { hasAllowedExits } from "../../checker/run/survival.js";
 import type { Verdict } from "../../checker/verdict.js";
 import { escapeInvisible } from "../report/chart/html.js";
 import { capitalize, formatOperation, truncate } from "../report/chart/format.js";
+import { readCheckerDetails } from "../report/findings.js";
 import { sentenceText } from "../report/sentence.js";
 import type { IllustratedViolation, Picture } from "../report/violations.js";
 import { paint, type Style, wrap } from "./verdict-text.js";
@@ -33,6 +36,7 @@ export function formatSummary(verdict: RunVerdict, violations: readonly Illustra
     ...lines,
     ...(picture.length === 0 ? [] : ["", ...picture]),
     "",
+    ...(picture.length === 0 ? formatMeasurements(verdict, columns) : []),
     ...(strongest === null ? [] : [`  provides   ${strongest}`]),
     ...(lostWrites === null || lostWrites.count === 0 ? [] : [`  lost       ${describeLostWrites(lostWrites)}`]),
     ...verdicts.filter(hasAllowedExits).flatMap(({ because }) => formatField("exits", because, columns)),
@@ -40,6 +44,21 @@ export function formatSummary(verdict: RunVerdict, violations: readonly Illustra
       ? [`  violated   ${violated.map(({ checker }) => checker).join(", ")} (not required; see --verbose)`]
       : []),
   ].join("\n");
+}
+
+/** Beside a counterexample they would only distract. */
+function formatMeasurements(verdict: RunVerdict, columns: number): readonly string[] {
+  const { statistics } = readCheckerDetails(verdict);
+  if (statistics === null || statistics.span === null) return [];
+  const field = (name: string, text: string) =>
+    text === "" ? [] : formatField(name, text, columns).map((line) => line.replaceAll("\u00a0", " "));
+  return [
+    ...field("service", describeAvailability(statistics)),
+    ...OPERATION_KINDS.flatMap((kind) => {
+      const figures = statistics[kind];
+      return figures === null ? [] : field(`${kind}s`, describeFigures(figures));
+    }),
+  ];
 }
 
 /** Leaves out the last sentences if there is no room for all of them. */

@@ -3,6 +3,7 @@
 import { CONSISTENCY_NAMES, parseConsistencyName } from "../../checker/consistency/models.js";
 import { levelNamed } from "../../checker/isolation/levels.js";
 import { CLAIM_NAMES, type ClaimName } from "../../checker/judge.js";
+import type { OperationKind } from "../../checker/run/performance-details.js";
 import { FAULT_KINDS } from "../../nemesis/fault.js";
 
 const COMPARISONS = ["<=", ">=", "<", ">", "="] as const;
@@ -16,13 +17,20 @@ export const METRICS = {
   mean: "ms",
   /** Share of all reads, 0 to 1. */
   "stale reads": "share",
+  /** Share of all reads that missed only what another read had returned. */
+  inversions: "share",
   /** For the stalest read: how long its value had been overwritten. */
   staleness: "ms",
+  /** Share of the time in which the average client was served. */
   availability: "share",
   /** Successful operations per second. */
   throughput: "per second",
-  /** The longest period without a successful operation. */
+  /** The longest period in which no client was served. */
   outage: "ms",
+  /** The longest time from the end of a fault until all clients were served. */
+  recovery: "ms",
+  /** Share of the operations that were due but had no free client. */
+  unsent: "share",
   /** Acknowledged writes that are missing on all replicas. */
   "lost writes": "count",
   /** Time from the last fault or write until all replicas agree. */
@@ -34,7 +42,7 @@ export interface Limit {
   readonly kind: "limit";
   readonly text: string;
   readonly metric: Metric;
-  /** Restricts the limit to operations of this kind; null: all operations. */
+  /** "read", "write" (all that can change something) or the name of another operation; null: reads and writes each. */
   readonly f: string | null;
   readonly comparison: (typeof COMPARISONS)[number];
   readonly bound: number;
@@ -52,10 +60,14 @@ interface ClaimExpectation {
 
 export type Expectation = ClaimExpectation | Limit;
 
-/** Metrics that can be restricted to a part of the run. */
-const METRICS_BY_TIME: readonly Metric[] = ["p50", "p95", "p99", "max", "mean", "availability"];
-/** Metrics that can be restricted to one kind of operation. */
-const METRICS_BY_OPERATION: readonly Metric[] = ["p50", "p95", "p99", "max", "mean", "availability"];
+/** Metrics that have one value for the whole run, with the kind of operation that they are about. */
+const METRICS_OF_RUN: { readonly [metric in Metric]?: OperationKind } = {
+  "stale reads": "read",
+  inversions: "read",
+  staleness: "read",
+  "lost writes": "write",
+  "converges within": "write",
+};
 
 const LIMIT_EXAMPLES =
   'such as "linearizable", "converges within 5s", "stale reads < 1 %", "p99 < 50ms during partition", "p95 of reads < 20 ms", "availability > 99 % during faults", "throughput > 200/s", "outage < 2s", "lost writes = 0"';
@@ -93,16 +105,19 @@ export function parseExpectation(text: string): Expectation | { readonly kind: "
       `invalid period "during ${whichFault}" (expected during faults, outside faults, or during ${FAULT_KINDS.join(", ")})`,
     );
   }
-  if (during !== null && !METRICS_BY_TIME.includes(metric))
+  if (during !== null && metric in METRICS_OF_RUN)
     return problem(`"${name}" is measured over the whole run and cannot be limited to a period`);
-  if (operation !== undefined && !METRICS_BY_OPERATION.includes(metric))
-    return problem(`"${name}" is measured over all operations and cannot be limited to one kind`);
-  const f = operation === undefined ? null : operation.replace(/s$/, "");
+  if (metric === "recovery" && during === "calm")
+    return problem('"recovery" is measured after faults, not outside them');
+  const f = operation === undefined ? null : operation === "cas" ? operation : operation.replace(/s$/, "");
+  const only = METRICS_OF_RUN[metric];
+  if (f !== null && only !== undefined && f !== only)
+    return problem(`invalid operations "of ${operation}" (expected "of ${only}s" or nothing: "${name}" is about them)`);
   return {
     kind: "limit",
     text: words,
     metric,
-    f: f === "ca" ? "cas" : f,
+    f,
     comparison: COMPARISONS.find((one) => one === comparison) ?? "<",
     bound,
     during,

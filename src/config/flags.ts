@@ -20,9 +20,10 @@ import {
   SWITCH,
   TEXT,
 } from "./option.js";
-import { readSettings } from "./mode.js";
+import { readSettings, scaleTimeout } from "./mode.js";
 import { modeOf } from "./modes.js";
 import {
+  chooseTimeoutFactor,
   expandSettings,
   type ProtocolFlags,
   readBugFlag,
@@ -91,7 +92,7 @@ export const TEST_OPTIONS = {
   timeout: {
     type: duration({ min: 10, max: 600_000 }, "ms"),
     default: "1000",
-    help: "how long a client waits for a reply",
+    help: "how long a client waits for a reply; the default grows with delays above 200 ms",
   },
   allowVacuous: { type: SWITCH, help: "accept runs without successful operations or effective faults" },
   // `--hosts` chooses the other kind.
@@ -181,6 +182,7 @@ export function parseRunFlags(given: RunFlags, freshSeed: number): ParseResult<R
   checkTransactionSupport(workload, flags, cluster.protocol, problems);
   const network: NetworkKind = hosts === null ? read("network") : "hosts";
   const networkFlag = hosts === null ? `--network ${network}` : "--hosts";
+  const timeoutFactor = chooseTimeoutFactor(cluster.protocol.replicationDelayMs, cluster.datacenters ?? null);
   const value: ReferenceTestConfig = {
     ...cluster,
     ...(network === "links" ? {} : { network }),
@@ -188,7 +190,7 @@ export function parseRunFlags(given: RunFlags, freshSeed: number): ParseResult<R
     concurrency: read("concurrency"),
     timeLimitMs,
     rate: read("rate"),
-    timeoutMs: read("timeout"),
+    timeoutMs: flags.timeout === undefined ? scaleTimeout(read("timeout"), timeoutFactor) : read("timeout"),
     nemesis: readNemesisFlags(flags, timeLimitMs, { ...cluster, custom: flags.custom?.faults }, problems),
     claims: readClaimFlag(workload, flags, problems),
     ...(flags.limits === undefined ? {} : { limits: flags.limits }),

@@ -90,8 +90,13 @@ export interface ModeInput {
   readonly nodes: number;
   readonly datacenters: DatacenterConfig | null;
   readonly shared: Shared;
+  /** For the defaults of timeouts, see `scaleTimeout`. */
+  readonly timeoutFactor: number;
   readonly problems: string[];
 }
+
+/** A default timeout for longer delays, up to the longest timeout that can be given. */
+export const scaleTimeout = (ms: number, factor: number): number => Math.min(600_000, Math.round(ms * factor));
 
 /** Returns a function that parses one of these settings. */
 export const readSettings = <Specs extends OptionSpecs>(

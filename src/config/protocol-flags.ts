@@ -5,7 +5,7 @@ import { findPlantedBug } from "../replica/protocol/planted-bugs.js";
 import { toKebabCase } from "../../checker/base/text.js";
 import type { GOSSIP_SETTINGS } from "./gossip-mode.js";
 import type { LEADER_SETTINGS } from "./leader-mode.js";
-import { MODE_OPTIONS, type ModeInput, readSettings } from "./mode.js";
+import { MODE_OPTIONS, type ModeInput, readSettings, scaleTimeout } from "./mode.js";
 import type { QUORUM_SETTINGS } from "./quorum-mode.js";
 import type { RAFT_SETTINGS } from "./raft-mode.js";
 import type { SEQUENCER_SETTINGS } from "./sequencer-mode.js";
@@ -35,7 +35,7 @@ export const SHARED_SETTINGS = {
   quorumTimeout: {
     type: duration({ min: 1, max: 600_000 }, "ms"),
     default: "500",
-    help: "how long a node waits for its quorum",
+    help: "how long a node waits for its quorum; the default grows with delays above 200 ms",
   },
   fsync: { type: ON_OFF, default: "on", help: "off: acknowledge writes before they are on disk" },
 } as const satisfies OptionSpecs;
@@ -102,11 +102,27 @@ export function readProtocolFlags(
     const modeNames = modes.length === 1 ? modes[0] : `${modes.slice(0, -1).join(", ")} or ${modes.at(-1)}`;
     problems.push(`${toWords(name, String(value)).join(" ")} requires --mode ${modeNames}`);
   }
+  const replicationDelayMs = read("replicationDelay") ?? null;
+  const timeoutFactor = chooseTimeoutFactor(replicationDelayMs, placement.datacenters);
+  const quorumTimeoutMs = readSettings(SHARED_SETTINGS, { flags, problems })("quorumTimeout");
   const shared = {
-    replicationDelayMs: read("replicationDelay") ?? null,
-    quorumTimeoutMs: readSettings(SHARED_SETTINGS, { flags, problems })("quorumTimeout"),
+    replicationDelayMs,
+    quorumTimeoutMs: flags.quorumTimeout === undefined ? scaleTimeout(quorumTimeoutMs, timeoutFactor) : quorumTimeoutMs,
   };
-  return MODES[mode].parseFlags({ flags, ...placement, shared, problems });
+  return MODES[mode].parseFlags({ flags, ...placement, shared, timeoutFactor, problems });
+}
+
+/** The default timeouts suffice for delays up to this, ms. */
+const DELAY_COVERED_MS = 200;
+
+/** By how much default timeouts grow, so that configured delays alone cause no timeout. */
+export function chooseTimeoutFactor(
+  replicationDelayMs: ProtocolConfig["replicationDelayMs"],
+  datacenters: ModeInput["datacenters"],
+): number {
+  const roundTripMs = Math.max(0, ...(datacenters?.roundTrips ?? []).map(({ ms }) => ms));
+  const delayMs = (replicationDelayMs?.[1] ?? 0) + roundTripMs * (1 + (datacenters?.jitter ?? 0));
+  return Math.max(1, delayMs / DELAY_COVERED_MS);
 }
 
 /** Checks that the planted bug exists and belongs to the mode. */

@@ -18,7 +18,11 @@ export const RAFT_SETTINGS = {
     default: "0.1",
     help: "maximum clock drift that leases tolerate; off: use the wall clock (known to be unsafe)",
   },
-  electionTimeout: { type: TIME_RANGE, default: "300..600", help: "ms without a heartbeat before an election" },
+  electionTimeout: {
+    type: TIME_RANGE,
+    default: "300..600",
+    help: "ms without a heartbeat before an election; the default grows with delays",
+  },
   heartbeat: { type: duration({ min: 1, max: 60_000 }, "ms"), default: "50", help: "interval of heartbeats" },
   preVote: { type: ON_OFF, default: "on", help: "ask for votes before increasing the term" },
   snapshotEvery: { type: integer({ min: 1, max: 1e9 }), default: "1000", help: "committed entries between snapshots" },
@@ -49,12 +53,14 @@ export const RAFT_MODE: Mode<RaftConfig> = {
   },
 };
 
-function readRaftFlags({ flags, nodes, shared, problems }: ModeInput): RaftConfig {
+function readRaftFlags({ flags, nodes, shared, timeoutFactor, problems }: ModeInput): RaftConfig {
   const setting = readSettings(RAFT_SETTINGS, { flags, problems });
   const read = setting("reads");
   if (flags["leaseClockBound"] !== undefined && read !== "lease")
     problems.push(`--set lease-clock-bound=${String(flags["leaseClockBound"])} requires --set reads=lease`);
-  const [electionTimeoutMs, heartbeatMs] = [setting("electionTimeout"), setting("heartbeat")];
+  const [[shortest, longest], heartbeatMs] = [setting("electionTimeout"), setting("heartbeat")];
+  const factor = flags["electionTimeout"] === undefined ? timeoutFactor : 1;
+  const electionTimeoutMs = [Math.round(shortest * factor), Math.round(longest * factor)] as const;
   if (heartbeatMs * 2 > electionTimeoutMs[0]) {
     const expected = `expected at most half of the minimum of --set election-timeout=${electionTimeoutMs.join("..")}`;
     problems.push(invalidValue("--set heartbeat", String(heartbeatMs), expected));

@@ -11,6 +11,8 @@ import type { TestConfig } from "../config/flags.js";
 import { readCheckerDetails } from "../report/findings.js";
 import { findReadsAfterWrites } from "./prediction.js";
 import { summarizeOutcome, violation } from "./run-outcome.js";
+import type { Figures } from "../../checker/run/performance-details.js";
+import { measurePerformance } from "../../checker/run/performance.js";
 import { listMainOperations } from "../../checker/run/run-record.js";
 
 export interface JudgedRun {
@@ -71,7 +73,8 @@ export interface MeasuredRun extends RunFigures {
 }
 
 export function measureRun({ config, history, verdict }: JudgedRun): RunFigures {
-  const { fresh, converges, statistics } = readCheckerDetails(verdict);
+  const { fresh, converges } = readCheckerDetails(verdict);
+  const { read, write } = measurePerformance(history);
   const latenciesOf = (names: readonly string[]): Float64Array =>
     sortNumbers(
       listMainOperations(history).flatMap((op) =>
@@ -87,10 +90,10 @@ export function measureRun({ config, history, verdict }: JudgedRun): RunFigures 
     linearizable: verdict.verdicts.find(({ checker }) => checker === "linearizable")?.status ?? null,
     violations: [...summarizeOutcome({ verdict }).violations],
     operations: toLatency(latenciesOf(["read", "write", "cas"])),
-    read: toLatency(readsMs),
-    write: toLatency(writesMs),
+    read: toPercentiles(read?.latency ?? null),
+    write: toPercentiles(write?.latency ?? null),
     throughput: measureThroughput(history, config.timeLimitMs),
-    availability: statistics?.availabilityUnderFault ?? statistics?.availability ?? 1,
+    availability: Math.min(...[read, write].map((kind) => (kind?.duringFaults ?? kind)?.availability ?? 1)),
     reads: fresh?.reads ?? 0,
     stale: fresh?.stale ?? 0,
     stalestMs: fresh?.staleForMs?.max ?? null,
@@ -123,8 +126,11 @@ function measureDatacenters(
     latencies.set(placeOf(op), own);
   }
   const reads = registersOf(history).flatMap((register) => {
-    const { overwriter } = computeReadBounds(register);
-    return register.reads.map((read, i) => ({ place: placeOf(read), position: overwriter[i] ?? UNWRITTEN }));
+    const { overwriter, missed } = computeReadBounds(register);
+    return register.reads.map((read, i) => ({
+      place: placeOf(read),
+      position: overwriter[i] === UNWRITTEN ? UNWRITTEN : missed[i]!,
+    }));
   });
   return Object.keys(datacenters.nodes).map((name) => {
     const own = reads.filter(({ place, position }) => place === name && position !== UNWRITTEN);
@@ -136,6 +142,9 @@ function measureDatacenters(
     };
   });
 }
+
+const toPercentiles = (found: Figures["latency"]): Latency | null =>
+  found && { p50: found.p50.ms, p95: found.p95.ms, p99: found.p99.ms };
 
 const toLatency = (ascending: Float64Array): Latency | null =>
   ascending.length === 0

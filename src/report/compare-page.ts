@@ -1,5 +1,6 @@
 /** Renders the comparison of two runs, as sections for any page and as a standalone page without scripts. */
 
+import { OPERATION_KINDS, type OperationKind } from "../../checker/run/performance-details.js";
 import { renderHead, renderHeader } from "./head.js";
 import {
   formatChange,
@@ -94,22 +95,19 @@ const renderAnswer = (each: CheckerAnswer | null): Content =>
   each === null ? "–" : html`${renderValidity(each.status)}<br>${truncate(each.because, 400)}`;
 
 const renderValue = (row: ComparedFigure, side: "a" | "b"): Html => {
-  const words = formatFigure(row, row[side]);
+  const words = formatFigure(row, side);
   return row.better === side
     ? html`<span class="number better">${words}<span class="sr"> (better)</span></span>`
     : renderNumber(words);
 };
 
-const OPERATIONS_MAX = 6;
-
 /** One chart for each kind of operation, with the lines of both runs since their start. */
 const renderLatencies = async (runs: readonly [CheckerDetails, CheckerDetails]): Promise<Content> => {
-  const kinds = new Set(runs.flatMap(({ statistics }) => Object.keys(statistics?.byF ?? {})));
-  const charts = [...kinds].slice(0, OPERATIONS_MAX).flatMap((f, i) => {
+  const charts = OPERATION_KINDS.flatMap((f, i) => {
     const points = runs.flatMap((details, run) => listLatencies(details, f, run === 0 ? "A" : "B"));
-    return points.length === 0 ? [] : [createLatencyChart(f, `latency${i}`, points)];
+    return points.length === 0 ? [] : [createLatencyChart(`${f}s`, `latency${i}`, points)];
   });
-  if (charts.length === 0) return html`<p class="note">No successful operations.</p>`;
+  if (charts.length === 0) return html`<p class="note">Latency was not measured.</p>`;
   return Promise.all(charts.map(async (chart) => html`<figure>${await renderChart(chart)}</figure>`));
 };
 
@@ -121,17 +119,15 @@ interface LatencyPoint {
   readonly ms: number;
 }
 
-const listLatencies = ({ statistics }: CheckerDetails, f: string, run: "A" | "B"): readonly LatencyPoint[] =>
-  (statistics?.windows ?? [])
-    .filter((window) => window.f === f && window.type === "ok")
-    .flatMap((window) =>
-      (["p50", "p99"] as const).map((quantile) => ({
-        run,
-        quantile,
-        s: (window.atMs + (statistics?.windowMs ?? 0) / 2) / 1000,
-        ms: Math.max(1e-3, window[quantile]),
-      })),
-    );
+const listLatencies = ({ statistics }: CheckerDetails, f: OperationKind, run: "A" | "B"): readonly LatencyPoint[] =>
+  (statistics?.[f]?.windows ?? []).flatMap((window) =>
+    (["p50", "p99"] as const).map((quantile) => ({
+      run,
+      quantile,
+      s: (window.fromMs + window.toMs) / 2000,
+      ms: Math.max(1e-3, window.latency[quantile].ms),
+    })),
+  );
 
 const createLatencyChart = (f: string, id: string, points: readonly LatencyPoint[]): Chart => ({
   id,

@@ -1,5 +1,7 @@
 /** Compares two runs: settings that differ, results of the checkers, and measurements with the better value marked. */
 
+import { type LatencyValue, OPERATION_KINDS } from "../../checker/run/performance-details.js";
+import { formatLatency } from "../../checker/run/performance-text.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { RunConfig } from "../config/config.js";
 import { type CheckerDetails, readCheckerDetails } from "./findings.js";
@@ -48,6 +50,8 @@ export interface ComparedFigure {
   readonly ratio: number | null;
   /** null: equal, or unknown for one run. A value of an invalid run is never better. */
   readonly better: "a" | "b" | null;
+  /** Only for percentiles: the same values, with what limits their meaning. */
+  readonly latencies?: { readonly a: LatencyValue | null; readonly b: LatencyValue | null };
 }
 
 export interface Comparison {
@@ -165,16 +169,20 @@ const measure = (left: CheckerDetails, right: CheckerDetails): readonly Compared
     const figure = figureOf({ name, unit }, want, [of(left) ?? null, of(right) ?? null]);
     if (figure.a !== null || figure.b !== null) figures.push(figure);
   };
-  add("operations", "count", "neither", ({ statistics }) => statistics?.operations);
-  add("throughput", "per second", "more", ({ statistics }) => statistics?.rate);
-  add("availability", "share", "more", ({ statistics }) => statistics?.availability);
-  add("availability during faults", "share", "more", ({ statistics }) => statistics?.availabilityUnderFault);
-  add("longest outage", "ms", "less", ({ statistics }) => statistics?.longestOutageMs);
-  const fs = new Set([left, right].flatMap(({ statistics }) => Object.keys(statistics?.byF ?? {})));
-  for (const f of [...fs].toSorted().slice(0, FS_MAX))
-    for (const q of ["p50", "p95", "p99"] as const)
-      add(`${f}, ${q}`, "ms", "less", ({ statistics }) => statistics?.byF[f]?.latency?.[q]);
+  for (const kind of OPERATION_KINDS) {
+    const of = ({ statistics }: CheckerDetails) => statistics?.[kind];
+    add(`${kind}s, throughput`, "per second", "more", (found) => of(found)?.throughput);
+    add(`${kind}s, not sent`, "count", "less", (found) => of(found)?.unsent);
+    add(`${kind}s, availability`, "share", "more", (found) => of(found)?.availability);
+    add(`${kind}s, availability during faults`, "share", "more", (found) => of(found)?.duringFaults?.availability);
+    add(`${kind}s, longest outage`, "ms", "less", (found) => of(found)?.longestOutageMs);
+    for (const q of ["p50", "p95", "p99"] as const) {
+      const [a = null, b = null] = [left, right].map((found) => of(found)?.latency?.[q]);
+      if (a !== null || b !== null) figures.push(compareLatencies(`${kind}s, ${q}`, a, b));
+    }
+  }
   add("stale reads", "share", "less", ({ fresh }) => fresh?.share);
+  add("inversions", "count", "less", ({ fresh }) => fresh?.inversions);
   add("staleness, p95", "ms", "less", ({ fresh }) => fresh?.staleForMs?.p95);
   add("staleness, max", "ms", "less", ({ fresh }) => fresh?.staleForMs?.max);
   add("versions behind, max", "count", "less", ({ fresh }) => fresh?.versionsBehindMax);
@@ -185,7 +193,15 @@ const measure = (left: CheckerDetails, right: CheckerDetails): readonly Compared
   return figures;
 };
 
-const FS_MAX = 8;
+/** A lower bound has no difference to anything, and is never the better value. */
+function compareLatencies(name: string, a: LatencyValue | null, b: LatencyValue | null): ComparedFigure {
+  const figure = figureOf({ name, unit: "ms" }, "less", [a?.ms ?? null, b?.ms ?? null]);
+  const isExact = a?.isLowerBound !== true && b?.isLowerBound !== true;
+  const best = figure.better === null ? null : { a, b }[figure.better];
+  const better =
+    best?.isLowerBound === true || a?.hasFewSamples === true || b?.hasFewSamples === true ? null : figure.better;
+  return { ...figure, ...(isExact ? {} : { difference: null, ratio: null }), better, latencies: { a, b } };
+}
 
 const figureOf = (
   of: Pick<ComparedFigure, "name" | "unit">,
@@ -198,7 +214,9 @@ const figureOf = (
 };
 
 /** A dash stands for a value that was not measured. */
-export const formatFigure = ({ unit }: ComparedFigure, figure: number | null): string => {
+export const formatFigure = ({ unit, latencies, ...values }: ComparedFigure, side: "a" | "b"): string => {
+  const [figure, latency = null] = [values[side], latencies?.[side]];
+  if (latency !== null) return formatLatency(latency);
   if (figure === null) return "–";
   return { ms: formatDuration, share: formatPercent, "per second": formatRate, count: formatNumber }[unit](figure);
 };

@@ -32,7 +32,7 @@ export const readCheckerDetails = (verdict: Pick<RunVerdict, "verdicts" | "lostW
     fresh: staleness.safeParse(details("fresh")).data ?? null,
     converges: convergence.safeParse(details("converges")).data ?? null,
     survived: survival.safeParse(details("survived")).data ?? null,
-    statistics: performance.safeParse(details("statistics")).data ?? null,
+    statistics: performanceSchema.safeParse(details("statistics")).data ?? null,
     lostWrites: verdict.lostWrites,
   };
 };
@@ -101,6 +101,8 @@ const linearizability = z.object({
 const staleness = z.object({
   reads: z.number(),
   stale: z.number(),
+  // Missing in verdicts of earlier versions, which counted them as stale.
+  inversions: z.number().default(0),
   share: z.number().nullable(),
   interval: z.tuple([z.number(), z.number()]).nullable(),
   ambiguous: z.number(),
@@ -150,45 +152,50 @@ const survival = z.object({
   ),
 });
 
-const quantiles = z.object({
-  count: z.number(),
-  p50: z.number(),
-  p95: z.number(),
-  p99: z.number(),
-  max: z.number(),
-  mean: z.number(),
+const latencyValue = z.object({ ms: z.number(), isLowerBound: z.boolean(), hasFewSamples: z.boolean() });
+const latency = z.object({
+  samples: z.number(),
+  p50: latencyValue,
+  p95: latencyValue,
+  p99: latencyValue,
+  max: latencyValue,
+  mean: latencyValue,
 });
-
-const performance = z.object({
-  operations: z.number(),
+const measured = z.number().nullable();
+const timeRange = z.object({ fromMs: z.number(), toMs: z.number() });
+const figures = z.object({
+  durationMs: measured,
   ok: z.number(),
   fail: z.number(),
   info: z.number(),
-  durationMs: z.number(),
-  rate: z.number(),
-  availability: z.number(),
-  availabilityUnderFault: z.number().nullable(),
-  longestOutageMs: z.number(),
-  longestOutageAtMs: z.number(),
-  byF: z.record(
-    z.string(),
-    z.object({ ok: z.number(), fail: z.number(), info: z.number(), latency: quantiles.nullable() }),
-  ),
+  rejected: z.number(),
+  unsent: measured,
+  throughput: measured,
+  latency: latency.nullable(),
+  availability: measured,
+  unavailableMs: measured,
+  longestOutageMs: measured,
+});
+const places = z.array(
+  z.object({ name: z.string(), durationMs: z.number(), availability: measured, latency: latency.nullable() }),
+);
+const kindFigures = figures.extend({
+  duringFaults: figures.nullable(),
+  outsideFaults: figures.nullable(),
+  outages: z.array(timeRange),
+  nodes: places,
+  datacenters: places,
+  windows: z.array(timeRange.extend({ latency })),
+});
+const faultImpact = z.object({ outageMs: z.number(), recoveryMs: measured }).nullable();
+
+const performanceSchema: z.ZodType<PerformanceDetails> = z.object({
+  span: timeRange.nullable(),
+  read: kindFigures.nullable(),
+  write: kindFigures.nullable(),
+  faults: z.array(timeRange.extend({ id: z.string(), f: z.string(), read: faultImpact, write: faultImpact })),
   errors: z.record(z.string(), z.number()),
-  windowMs: z.number(),
-  windows: z.array(
-    z.object({
-      atMs: z.number(),
-      f: z.string(),
-      type: outcome,
-      count: z.number(),
-      p50: z.number(),
-      p95: z.number(),
-      p99: z.number(),
-      max: z.number(),
-    }),
-  ),
-}) satisfies z.ZodType<PerformanceDetails>;
+});
 
 const counts = z.record(z.string(), z.number());
 const position = index.nullable();

@@ -4,15 +4,14 @@ import type { TopLevelSpec } from "vega-lite";
 import type { PerformanceDetails } from "../../checker/run/performance-details.js";
 import { truncate } from "./chart/format.js";
 import type { Payload } from "./payload.js";
-import { choosePanels, quantileColumns } from "./plot-data.js";
+import { quantileColumns } from "./plot-data.js";
 
 export const buildLatencyPlot = async (
   statistics: PerformanceDetails | null,
   end: number,
 ): Promise<Payload["plots"]> => {
-  const succeeded = statistics === null ? [] : statistics.windows.filter(({ type }) => type === "ok");
-  if (statistics === null || succeeded.length === 0) return [];
-  const panels = choosePanels(succeeded.map(({ f }) => f));
+  const panels = (["read", "write"] as const).filter((kind) => (statistics?.[kind]?.windows.length ?? 0) > 0);
+  if (statistics === null || panels.length === 0) return [];
   // Imported late, because it takes a third of a second that other commands need not spend.
   const { compile } = await import("vega-lite");
   const { spec } = compile(

@@ -29,6 +29,7 @@ import {
   proofOf,
 } from "./violations.js";
 import { isEvidence } from "../../checker/judge.js";
+import { measurePerformance } from "../../checker/run/performance.js";
 import { describeLostWrites } from "../../checker/run/lost-writes.js";
 
 export interface PageContent {
@@ -75,7 +76,7 @@ export const buildPageContent = async (input: ReportInput): Promise<PageContent>
           : COMMON_FAULTS.filter((kind) => !faults.some((fault) => fault.kind === kind)),
       setup: config === null ? [["History", title]] : describeSetup(config),
       logs: input.logs ?? [],
-      plots: await buildLatencyPlot(details.statistics, end),
+      plots: await buildLatencyPlot(measurePerformance(history), end),
       packed: head,
     },
   };

@@ -41,7 +41,7 @@ export class HistoryWriter {
   readonly counts: EventCounts = { ok: 0, fail: 0, info: 0, invoke: 0 };
   /** The highest process that has invoked an operation. */
   lastProcess = -1;
-  /** The number of events that are not operations. It grows when a fault begins or ends. */
+  /** Grows when a fault begins or ends, and with the phases of the run. */
   epoch = 0;
   #index = 0;
   #lastTime = 0;
@@ -171,8 +171,8 @@ export class HistoryWriter {
 
   #append(event: HistoryEvent): void {
     if (this.#closed) throw new Error("the history writer is closed");
-    if (event.process === "nemesis") this.epoch++;
-    else this.counts[event.type]++;
+    if (event.process !== "nemesis") this.counts[event.type]++;
+    else if (event.f !== "unsent") this.epoch++;
     if (this.#fd !== null) this.#write(`${lineOf(event)}\n`);
     for (const listener of this.#listeners) listener(event);
   }

@@ -1,11 +1,9 @@
 /** Measures the metric of a limit in a run, and compares it with the bound. */
 
-import { overlapsAny, faultIntervals, mergeIntervals } from "../../checker/run/fault-times.js";
-import { measurePerformance as performanceOf } from "../../checker/run/performance.js";
-import { quantile, sortNumbers } from "../../checker/quantile.js";
-import type { History, Operation } from "../../checker/history/operation.js";
+import type { History } from "../../checker/history/operation.js";
 import type { Checker, RunVerdict } from "../../checker/judge.js";
-import { listMainOperations } from "../../checker/run/run-record.js";
+import { OPERATION_KINDS, type OperationKind } from "../../checker/run/performance-details.js";
+import { measurePerformance, selectOperations } from "../../checker/run/performance.js";
 import { type Limit, METRICS, parseExpectation } from "../config/expectation.js";
 import { readCheckerDetails } from "../report/findings.js";
 import { formatNumber, formatDuration, formatPercent, formatRate } from "../report/chart/format.js";
@@ -41,10 +39,38 @@ export function createLimitChecker(text: string): Checker {
 }
 
 function measureLimit(limit: Limit, history: History, verdict: Findings): LimitResult {
-  if (limit.metric === "converges within") return measureConvergence(limit, verdict);
-  const found = measureValue(limit, history, verdict);
-  if (typeof found === "string") return { holds: null, value: null, explanation: found };
-  return { holds: isWithin(limit, found), value: found, explanation: describeValue(limit, found) };
+  const { metric } = limit;
+  switch (metric) {
+    case "converges within":
+      return measureConvergence(limit, verdict);
+    case "lost writes":
+      return compare(limit, countLostWrites(limit, verdict));
+    case "stale reads":
+    case "inversions":
+    case "staleness": {
+      const { fresh } = readCheckerDetails(verdict);
+      if (fresh === null || fresh.reads === 0) return undecided("no read could be judged");
+      const count = metric === "inversions" ? fresh.inversions : fresh.stale;
+      return compare(limit, metric === "staleness" ? (fresh.staleForMs?.max ?? 0) : count / fresh.reads);
+    }
+    default:
+      return measureEachKind({ ...limit, metric }, history);
+  }
+}
+
+const undecided = (explanation: string): LimitResult => ({ holds: null, value: null, explanation });
+
+/** `found`: the value in the unit of the bound, or why it could not be measured. */
+const compare = (limit: Limit, found: number | string): LimitResult =>
+  typeof found === "string"
+    ? undecided(found)
+    : { holds: isWithin(limit, found), value: found, explanation: describeValue(limit, found) };
+
+/** For a value that is known to be higher than `least`. */
+function compareLowerBound(limit: Limit, least: number, why: string): LimitResult {
+  const isUpperLimit = limit.comparison !== ">" && limit.comparison !== ">=";
+  const holds = least < limit.bound ? null : !isUpperLimit;
+  return { holds, value: least, explanation: `${describeValue(limit, least, "> ")} (${why})` };
 }
 
 /** Replicas are read in rounds, so they agreed at some time between the last round that differed and the next one. */
@@ -70,66 +96,89 @@ const isWithin = ({ comparison, bound }: Limit, value: number): boolean =>
     "=": value === bound,
   })[comparison];
 
-/** Returns the value in the unit of the bound, or why it could not be measured. */
-function measureValue(limit: Limit, history: History, verdict: Findings): number | string {
-  const { fresh } = readCheckerDetails(verdict);
-  const { metric } = limit;
-  if (metric === "stale reads") return fresh?.share ?? "no read could be judged";
-  if (metric === "staleness") {
-    return fresh === null || fresh.reads === 0 ? "no read could be judged" : (fresh.staleForMs?.max ?? 0);
-  }
-  if (metric === "lost writes" || metric === "converges within") {
-    if (verdict.lostWrites === null) return "lost writes were not measured";
-    const least = verdict.lostWrites.count;
-    const most = least + verdict.lostWrites.possibly;
-    return isWithin(limit, least) === isWithin(limit, most)
-      ? least
-      : `${least} to ${most} lost writes (${most - least} disappeared in later reads, but were overwritten at the end)`;
-  }
-  return measureOperations(limit, metric, history);
+function countLostWrites(limit: Limit, { lostWrites }: Findings): number | string {
+  if (lostWrites === null) return "lost writes were not measured";
+  const least = lostWrites.count;
+  const most = least + lostWrites.possibly;
+  return isWithin(limit, least) === isWithin(limit, most)
+    ? least
+    : `${least} to ${most} lost writes (${most - least} disappeared in later reads, but were overwritten at the end)`;
 }
 
-type Statistic = Exclude<Limit["metric"], "stale reads" | "staleness" | "converges within" | "lost writes">;
+type OperationLimit = Limit & {
+  readonly metric: Exclude<
+    Limit["metric"],
+    "stale reads" | "inversions" | "staleness" | "converges within" | "lost writes"
+  >;
+};
 
-function measureOperations(limit: Limit, metric: Statistic, history: History): number | string {
-  const operations = selectOperations(limit, history);
-  if (typeof operations === "string") return operations;
-  const part = performanceOf({ faults: history.faults, events: history.events, operations });
-  if (metric === "throughput") return part.rate;
-  if (metric === "outage") return part.longestOutageMs;
-  if (metric === "availability") return operations.length === 0 ? "no operation was under way" : part.availability;
-  const latencies = sortNumbers(listLatencies(operations));
-  if (latencies.length === 0) return "no operation succeeded";
-  if (metric === "mean") return latencies.reduce((sum, ms) => sum + ms, 0) / latencies.length;
-  return quantile(latencies, { p50: 0.5, p95: 0.95, p99: 0.99, max: 1 }[metric]);
-}
-
-/** Selects the operations of the limit's kind that were in progress during its period. */
-function selectOperations({ f, during }: Limit, history: History): readonly Operation[] | string {
-  const ofKind = listMainOperations(history).filter((op) => f === null || op.f === f);
-  if (during === null) return ofKind;
-  const end = ofKind.reduce((latest, op) => Math.max(latest, op.invokedTime, op.completedTime ?? 0), 0);
-  const faults = history.faults.filter((event) => during === "faults" || during === "calm" || event.f === during);
-  const spans = mergeIntervals(faultIntervals(faults, end, ({ time }) => time));
-  if (during !== "calm" && spans.length === 0) return `there was no ${during === "faults" ? "fault" : during}`;
-  const underFault = (op: Operation): boolean => overlapsAny(spans, op.invokedTime, op.completedTime ?? end);
-  return ofKind.filter((op) => underFault(op) !== (during === "calm"));
-}
-
-const listLatencies = (operations: readonly Operation[]): readonly number[] =>
-  operations.flatMap(({ type, completedTime, invokedTime }) =>
-    type === "ok" && completedTime !== null ? [(completedTime - invokedTime) / 1e6] : [],
+/** The limit must hold for reads and for writes, as far as the history has them. The value is that of the worse kind. */
+function measureEachKind(limit: OperationLimit, history: History): LimitResult {
+  const named = OPERATION_KINDS.find((kind) => kind === limit.f);
+  const f = named === undefined ? (limit.f ?? undefined) : undefined;
+  const results = (named === undefined ? OPERATION_KINDS : [named]).flatMap(
+    (kind) => measureKind({ ...limit, f: f ?? `${kind}s` }, history, { kind, f }) ?? [],
   );
+  if (results.length === 0) return undecided(`there was no ${limit.f ?? "operation"}`);
+  const holds = results.some((one) => one.holds === false) ? false : results.every((one) => one.holds) || null;
+  const deciding = results.filter((one) => one.holds === holds);
+  const values = deciding.flatMap(({ value }) => value ?? []);
+  const value = values.length === 0 ? null : (limit.comparison.startsWith(">") ? Math.min : Math.max)(...values);
+  return { holds, value, explanation: [...new Set(deciding.map(({ explanation }) => explanation))].join(", ") };
+}
 
-function describeValue({ metric, f, during }: Limit, value: number): string {
-  const shown = {
-    ms: () => formatDuration(value),
-    share: () => formatPercent(value),
-    "per second": () => formatRate(value),
-    count: () => formatNumber(value),
-  }[METRICS[metric]]();
+/** Null if the history has no such operations. */
+function measureKind(
+  limit: OperationLimit,
+  history: History,
+  { kind, f }: { readonly kind: OperationKind; readonly f: string | undefined },
+): LimitResult | null {
+  const { metric, during } = limit;
+  const selection = selectOperations(history, kind, f);
+  if (selection === null) return null;
+  const { span, faults } = measurePerformance(history);
+  if (span === null) return undecided("the history has no times");
+  const noPeriod = `there was no ${during === "calm" ? "time outside faults" : during === "faults" ? "fault" : (during ?? "fault")}`;
+  const notMeasured = `${describeMetric(limit)} was not measured`;
+  if (metric === "recovery") {
+    const impacts = faults
+      .filter((fault) => [null, "faults", fault.f].includes(during))
+      .flatMap((fault) => ({ fault, impact: selection.measureFault(fault) }));
+    if (impacts.length === 0) return undecided(noPeriod);
+    const times = impacts.flatMap(({ fault, impact }) =>
+      impact === null ? [] : (impact.recoveryMs ?? Math.max(0, span.toMs - fault.toMs)),
+    );
+    if (times.length === 0) return undecided(notMeasured);
+    return impacts.some(({ impact }) => impact?.recoveryMs === null)
+      ? compareLowerBound(limit, Math.max(...times), "not all clients were served again")
+      : compare(limit, Math.max(...times));
+  }
+  const figures = selection.measure(during);
+  if (figures === null) return undecided(noPeriod);
+  const { ok, fail, info, unsent, latency } = figures;
+  if (metric === "unsent") {
+    if (unsent === null) return undecided(`${notMeasured}: the history has no due times`);
+    if (f !== undefined) return undecided("unsent operations are counted only as reads and writes");
+    return compare(limit, ok + fail + info + unsent === 0 ? notMeasured : unsent / (ok + fail + info + unsent));
+  }
+  if (metric === "throughput" || metric === "availability" || metric === "outage")
+    return compare(limit, figures[metric === "outage" ? "longestOutageMs" : metric] ?? notMeasured);
+  if (latency === null) return undecided(`${notMeasured}: none succeeded or timed out`);
+  const { ms, isLowerBound, hasFewSamples } = latency[metric];
+  const result = isLowerBound ? compareLowerBound(limit, ms, "timeouts") : compare(limit, ms);
+  // A few slow operations refute a percentile, but a few fast ones do not confirm it.
+  return hasFewSamples && result.holds === true && metric.startsWith("p")
+    ? { ...result, holds: null, explanation: `${result.explanation}, from too few samples (${latency.samples})` }
+    : result;
+}
+
+function describeMetric({ metric, f, during }: Limit): string {
   const of = f === null ? "" : ` of ${f}`;
   const when = during === null ? "" : during === "calm" ? " outside faults" : ` during ${during}`;
-  const what = metric === "converges within" ? "time until the replicas agreed" : metric;
-  return `${what}${of}${when}: ${shown.replaceAll("\u00a0", " ")}`;
+  return metric === "converges within" ? "time until the replicas agreed" : `${metric}${of}${when}`;
+}
+
+function describeValue(limit: Limit, value: number, prefix = ""): string {
+  const format = { ms: formatDuration, share: formatPercent, "per second": formatRate, count: formatNumber };
+  return `${describeMetric(limit)}: ${prefix}${format[METRICS[limit.metric]](value).replaceAll("\u00a0", " ")}`;
 }

@@ -5,14 +5,14 @@ import type { System, Time, UndoJournal } from "../../nemesis/index.js";
 import type { FaultSchedule, RunConfig } from "../config/config.js";
 import { timeLimit } from "../workload/bounds.js";
 import type { Generator } from "../workload/generator.js";
-import { pace } from "../workload/pacing.js";
 import type { HistoryWriter } from "./history-writer.js";
 import { type ClientThreads, interpret } from "./interpreter.js";
 import type { RunObserver } from "./observer.js";
+import { Pacer, type PacerOptions } from "./pacer.js";
 import { wrapStep } from "../workload/step.js";
 
 export interface MainPhaseContext {
-  readonly config: Pick<RunConfig, "rate" | "timeLimitMs">;
+  readonly config: Pick<RunConfig, "rate" | "timeLimitMs" | "concurrency" | "seed">;
   readonly schedule: FaultSchedule;
   readonly cluster: { readonly system: System; readonly time: Time };
   readonly journal: UndoJournal;
@@ -27,13 +27,16 @@ export interface MainPhaseContext {
 export async function runMainPhase(
   { config, schedule, cluster, journal, history, signal, endMainPhase, observer }: MainPhaseContext,
   threads: ClientThreads,
-  main: Generator,
+  { main, ...pacing }: { readonly main: Generator } & Pick<PacerOptions, "kindOf" | "maySkip">,
 ): Promise<Generator> {
   let rest = main;
   const followed = follow(main, (latest) => {
     rest = latest;
   });
-  const paced = config.rate === null || config.rate === 0 ? followed : pace(config.rate, followed);
+  const { rate, concurrency: clients, seed, timeLimitMs } = config;
+  const onUnsent: PacerOptions["onUnsent"] = (entries) => history.record("unsent", entries);
+  const pacer =
+    rate === null || rate === 0 ? null : new Pacer(followed, { ...pacing, rate, clients, seed, timeLimitMs, onUnsent });
   const endSchedule = new AbortController();
   const injection = runSchedule({
     schedule: schedule.faults,
@@ -47,12 +50,13 @@ export async function runMainPhase(
   });
   try {
     await interpret({
-      generator: timeLimit(config.timeLimitMs * 1e6, paced),
+      generator: timeLimit(timeLimitMs * 1e6, pacer ?? followed),
       threads,
       history,
       signal: AbortSignal.any([signal, endMainPhase]),
       time: cluster.time,
     });
+    pacer?.finish(!signal.aborted && !endMainPhase.aborted);
   } finally {
     endSchedule.abort();
     // Resolves when all faults have been undone.

@@ -1,12 +1,14 @@
 /** The phases of a run: clients under faults, recovery, and the evidence that the database still works and lost nothing. */
 
 import { errorMessage } from "../../checker/base/text.js";
+import type { Load } from "../../checker/run/run-record.js";
+import { effectsOf } from "../../checker/run/vacuity.js";
 import { poll, type UndoJournal } from "../../nemesis/index.js";
 import type { Client } from "../client/client.js";
 import type { TestCluster } from "../client/test-cluster.js";
 import { NodeStartError } from "../cluster/node.js";
 import type { FaultSchedule, TestConfig } from "../config/config.js";
-import { homeOfThread } from "../config/datacenters.js";
+import { datacenterOf, homeOfThread } from "../config/datacenters.js";
 import { findConvergenceLimit } from "../config/expectation.js";
 import type { Workload } from "../workload/definition.js";
 import { microOpMapping } from "../workload/micro-ops.js";
@@ -55,6 +57,7 @@ export async function runPhases(context: RunContext): Promise<void> {
     allowIdleFaults: cluster.allowsIdleFaults === true,
     seesExits: cluster.watchExits !== undefined,
     ...(code.workload && { operations: code.workload.operations }),
+    load: describeLoad(config, homes),
   };
   const tracker = new RunTracker(workload, plan);
   history.listen((event) => tracker.add(event));
@@ -71,7 +74,11 @@ export async function runPhases(context: RunContext): Promise<void> {
     observer.phase("run", `${config.timeLimitMs / 1000} s`);
     const main = config.rate === 0 ? emptyGenerator : clients.hasCas ? workload.main : withoutCas(workload);
     const system = addCustomFaults(cluster, code.faults ?? []);
-    const rest = await runMainPhase({ ...context, signal, cluster: { system, time: cluster.time } }, threads, main);
+    const rest = await runMainPhase({ ...context, signal, cluster: { system, time: cluster.time } }, threads, {
+      main,
+      kindOf: ({ f, value }) => (effectsOf(f, value, plan.operations).writes ? "write" : "read"),
+      maySkip: code.workload === undefined,
+    });
     if (!signal.aborted) {
       history.record("final", null);
       const timeoutMs = () => (tracker.hasCrash ? AFTER_CRASH_TIMEOUT_MS : chooseTimeout(config, tracker));
@@ -87,6 +94,16 @@ export async function runPhases(context: RunContext): Promise<void> {
     threads.close();
   }
 }
+
+const describeLoad = ({ concurrency, timeLimitMs, rate, datacenters }: TestConfig, homes: readonly string[]): Load => ({
+  clients: concurrency,
+  timeLimitMs,
+  rate,
+  datacenters:
+    datacenters === undefined
+      ? []
+      : Array.from({ length: concurrency }, (_, i) => datacenterOf(datacenters, homeOfThread(homes, i)) ?? ""),
+});
 
 /** A crash has decided the verdict, so the rest is not worth waiting for. */
 const AFTER_CRASH_TIMEOUT_MS = 1500;

@@ -27,6 +27,7 @@ test("limits are parsed with unit, kind of operation and period", () => {
   expect(limitOf("stale reads < 1 %")).toMatchObject({ metric: "stale reads", bound: 0.01 });
   expect(limitOf("availability > 99.5% during faults")).toMatchObject({ bound: 0.995, during: "faults" });
   expect(limitOf("throughput >= 200/s")).toMatchObject({ comparison: ">=", bound: 200 });
+  expect(limitOf("outage of writes < 1s during kill")).toMatchObject({ f: "write", during: "kill" });
   expect(limitOf("lost writes = 0")).toMatchObject({ comparison: "=", bound: 0 });
   expect(limitOf("converges within 5s")).toMatchObject({ metric: "converges within", comparison: "<=", bound: 5000 });
   expect(limitOf("outage < 2s")).toMatchObject({ metric: "outage", bound: 2000 });
@@ -44,7 +45,7 @@ test("other texts are rejected with the accepted form", () => {
     ["lost writes = 1.5", "expected an integer"],
     ["p99 < 3ms during lunch", '"during lunch"'],
     ["stale reads < 1 % during partition", "measured over the whole run"],
-    ["throughput of reads > 3/s", "measured over all operations"],
+    ["stale reads of writes < 1 %", 'expected "of reads" or nothing'],
     ["p99 < 3ms outside partition", "outside faults"],
     ["p99 < 1.2.3ms", "expected a time"],
   ] as const) {

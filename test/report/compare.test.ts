@@ -48,7 +48,7 @@ test("every setting has the name of an option", () => {
   }
 });
 
-test("less staleness and more throughput are better, and the number of operations is neutral", () => {
+test("less staleness and more throughput are better", () => {
   const { figures } = compareRuns(asValid(LEADER), asValid(QUORUM));
   const findFigure = (name: string): ComparedFigure => figures.find((each) => each.name === name)!;
   const stale = findFigure("stale reads");
@@ -56,8 +56,8 @@ test("less staleness and more throughput are better, and the number of operation
   expect(stale.difference).toBeCloseTo((stale.b ?? 0) - (stale.a ?? 0));
   expect(stale.ratio).toBeCloseTo((stale.b ?? 0) / (stale.a ?? 1));
   expect(formatChange(stale)).toMatch(/^−\d+\.\d points$/);
-  expect(findFigure("throughput").better).toBe("a");
-  expect(findFigure("operations").better).toBeNull();
+  const { a, b, better } = findFigure("writes, throughput");
+  expect(better).toBe(a! > b! ? "a" : "b");
 });
 
 test("values of an invalid run are not marked as better", () => {

@@ -7,7 +7,7 @@ import type { FaultEvent, Json } from "../../checker/history/event.js";
 import type { History, Operation } from "../../checker/history/operation.js";
 import type { ConvergenceDetails } from "../../checker/run/convergence-details.js";
 import type { LinearizabilityDetails } from "../../checker/linearizability/details.js";
-import type { PerformanceDetails } from "../../checker/run/performance-details.js";
+import { measurePerformance } from "../../checker/run/performance.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
 import type { Verdict } from "../../checker/verdict.js";
 import type { FaultSchedule, RunConfig } from "../../src/config/config.js";
@@ -232,71 +232,6 @@ export const PLAN: FaultSchedule = {
   ],
 };
 
-const quantiles = (all: readonly number[]): { p50: number; p95: number; p99: number; max: number } => {
-  const sorted = [...all].sort((a, b) => a - b);
-  const at = (q: number): number => sorted[Math.min(sorted.length - 1, Math.floor(q * sorted.length))] ?? 0;
-  return { p50: at(0.5), p95: at(0.95), p99: at(0.99), max: at(1) };
-};
-
-const latencyOf = (op: Operation): number => ((op.completedTime ?? op.invokedTime) - op.invokedTime) / 1e6;
-
-const count = (all: readonly Operation[], type: string): number => all.filter((op) => op.type === type).length;
-
-const statisticsOf = (history: History): PerformanceDetails => {
-  const ops = history.operations;
-  const end = Math.max(1, ...ops.map((op) => op.completedTime ?? op.invokedTime)) / 1e6;
-  const windowMs = end / 60;
-  const group = <K>(keyOf: (op: Operation) => K): Map<K, Operation[]> => {
-    const groups = new Map<K, Operation[]>();
-    for (const op of ops) groups.set(keyOf(op), [...(groups.get(keyOf(op)) ?? []), op]);
-    return groups;
-  };
-  const windows = new Map<string, { atMs: number; f: string; type: Operation["type"]; all: number[] }>();
-  for (const op of ops) {
-    if (op.completedTime === null) continue;
-    const atMs = Math.floor(op.completedTime / 1e6 / windowMs) * windowMs;
-    const name = `${atMs} ${op.f} ${op.type}`;
-    const row = windows.get(name) ?? { atMs, f: op.f, type: op.type, all: [] };
-    row.all.push(latencyOf(op));
-    windows.set(name, row);
-  }
-  return {
-    operations: ops.length,
-    ok: count(ops, "ok"),
-    fail: count(ops, "fail"),
-    info: count(ops, "info"),
-    durationMs: end,
-    rate: count(ops, "ok") / (end / 1000),
-    availability: 0.953,
-    availabilityUnderFault: 0.881,
-    longestOutageMs: 1204,
-    longestOutageAtMs: 11_020,
-    byF: Object.fromEntries(
-      [...group((op) => op.f)].map(([f, all]) => {
-        const latencies = all.filter((op) => op.type === "ok").map(latencyOf);
-        return [
-          f,
-          {
-            ok: count(all, "ok"),
-            fail: count(all, "fail"),
-            info: count(all, "info"),
-            latency: latencies.length === 0 ? null : { count: latencies.length, mean: 1.4, ...quantiles(latencies) },
-          },
-        ];
-      }),
-    ),
-    errors: { timeout: 3 },
-    windowMs,
-    windows: [...windows.values()].map(({ atMs, f, type, all }) => ({
-      atMs,
-      f,
-      type,
-      count: all.length,
-      ...quantiles(all),
-    })),
-  };
-};
-
 /** Creates a counterexample from operations of the history: a read returns a value that was overwritten before. */
 const counterexampleIn = (history: History, fromSeconds: number): LinearizabilityDetails => {
   const after = history.operations.filter((op) => op.invokedTime > fromSeconds * 1e9 && op.type === "ok");
@@ -381,6 +316,7 @@ const stalenessOf = (history: History): StalenessDetails => {
     share: stale.length / Math.max(1, reads.length),
     interval: [0.01, 0.03],
     ambiguous: 12,
+    inversions: 0,
     staleForMs: worst.length === 0 ? null : { p50: 40, p95: 900, p99: 2100, max: worst[0]?.staleForMs ?? 0 },
     versionsBehindMax: 9,
     worst: worst.slice(0, 1000),
@@ -485,7 +421,7 @@ export const invalidRun = (operations = 15_000): ReportInput => {
         divergence(CONFIG.nodes, ["k0", "k1", "k2", "k3", "k4"], (n) => n),
         [4],
       ),
-      verdict("valid", "statistics", "14,120 ok, 733 fail, 147 info.", statisticsOf(history)),
+      verdict("valid", "statistics", "14,120 ok, 733 fail, 147 info.", measurePerformance(history)),
       verdict("valid", "not-vacuous", "There were ok reads and ok writes; 4 of 5 faults took effect."),
     ]),
   };
@@ -545,7 +481,7 @@ export const validRun = (): ReportInput => {
           worst: [],
         }),
         verdict("valid", "converges", "All replicas agree after 412 ms.", agreement(CONFIG.nodes, ["k0", "k1", "k2"])),
-        verdict("valid", "statistics", "4,812 ok.", statisticsOf(history)),
+        verdict("valid", "statistics", "4,812 ok.", measurePerformance(history)),
         verdict("valid", "not-vacuous", "There were ok reads and ok writes; both faults took effect."),
       ],
       ["linearizable", "converges"],
@@ -577,7 +513,7 @@ export const foreignRun = (): ReportInput => {
     title: "etcd-register.edn",
     verdict: runVerdict("valid", "All keys are linearizable.", [
       verdict("valid", "linearizable", "All 5 keys are linearizable."),
-      verdict("valid", "statistics", "", statisticsOf(history)),
+      verdict("valid", "statistics", "", measurePerformance(history)),
     ]),
   };
 };
@@ -630,7 +566,7 @@ export const hostileRun = (): ReportInput => {
         ),
         verdict("invalid", "fresh", HOSTILE, stalenessOf(history), [1]),
         verdict("invalid", "converges", HOSTILE, divergence(nodes, keys, createHostileValue), [1]),
-        verdict("valid", "statistics", HOSTILE, statisticsOf(history)),
+        verdict("valid", "statistics", HOSTILE, measurePerformance(history)),
         verdict("valid", HOSTILE, HOSTILE),
       ],
       ["linearizable", HOSTILE],

@@ -29,7 +29,7 @@ const history = historyOf([
   [0, "write", 2, 20, 40, "ok"],
   [1, "read", 1, 50, 80, "ok"],
   [1, "read", 2, 90, 150, "ok"],
-  [0, "read", 2, 110, 160, "fail"],
+  [2, "read", 2, 110, 160, "fail"],
   [0, "write", 3, 300, 301, "ok"],
 ]);
 const measure = (text: string) => {
@@ -39,22 +39,38 @@ const measure = (text: string) => {
   return [status === "unknown" ? null : status === "valid", (details as { value: number | null }).value];
 };
 
-test("latencies are measured over successful operations of the given kind and period", () => {
-  expect(measure("max < 60ms")).toEqual([false, 60]);
-  expect(measure("max <= 60ms")).toEqual([true, 60]);
-  expect(measure("p50 of writes < 11ms")).toEqual([true, 10]);
+test("latencies are measured for the given kind and period", () => {
+  expect(measure("max of writes <= 20ms")).toEqual([true, 20]);
   expect(measure("max of reads < 50ms outside faults")).toEqual([true, 30]);
   expect(measure("max < 50ms during partition")).toEqual([false, 60]);
   expect(measure("mean of writes < 20ms outside faults")).toEqual([true, 31 / 3]);
 });
 
-test("availability, stale reads and outages are measured", () => {
-  expect(measure("availability > 60 % during faults")).toEqual([false, 0.5]);
+test("a timeout can refute a limit on the latency, but not confirm it", () => {
+  expect(measure("max of reads < 60ms")).toEqual([false, 60]);
+  expect(measure("max of reads < 5s")).toEqual([null, 60]);
+});
+
+test("too few samples can refute a percentile, but not confirm it", () => {
+  expect(measure("p50 of writes < 5ms")).toEqual([false, 10]);
+  expect(measure("p50 of writes < 11ms")).toEqual([null, 10]);
+});
+
+test("a limit that names neither reads nor writes must hold for each", () => {
+  expect(measure("throughput of writes > 9/s")).toEqual([true, 3000 / 301]);
+  expect(measure("throughput > 9/s")).toEqual([false, 2000 / 301]);
+  expect(measure("outage of writes < 1ms")).toEqual([true, 0]);
+  // The read that timed out began after the success at 80 ms, and the next one succeeded at 150 ms.
+  expect(measure("outage < 1ms")).toEqual([false, 50]);
+  // Client 2 is not served during the partition.
+  expect(measure("availability of reads > 60 % during faults")).toEqual([false, 0.5]);
+});
+
+test("stale reads are measured", () => {
   expect(measure("stale reads < 50 %")).toEqual([false, 0.5]);
+  expect(measure("inversions < 1 %")).toEqual([true, 0]);
   // Overwritten at 40 ms, read at 50 ms.
-  expect(measure("staleness < 10ms")).toEqual([false, 10]);
-  expect(measure("outage < 152ms")).toEqual([true, 151]);
-  expect(measure("throughput > 10/s")).toEqual([true, (5 * 1000) / 301]);
+  expect(measure("staleness of reads < 10ms")).toEqual([false, 10]);
 });
 
 test("a limit is undecided when there was nothing to measure", () => {
@@ -64,6 +80,8 @@ test("a limit is undecided when there was nothing to measure", () => {
     "availability > 1 % during pause",
     "converges within 1s",
     "lost writes = 0",
+    "unsent < 1 %",
+    "availability of writes > 1 % during partition",
   ]) {
     expect(measure(text), text).toEqual([null, null]);
   }

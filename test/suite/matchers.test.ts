@@ -130,10 +130,10 @@ describe("matchers", () => {
     expect(failureOf(() => expect(FRESH).toConverge())).toContain("unknown whether");
     expect(failureOf(() => expect(FRESH).not.toConverge())).toContain("unknown whether");
     expect(failureOf(() => expect(FRESH).toMeetLimit("p99 < 1ms during partition"))).toContain(
-      "there was no partition",
+      "the history has no times",
     );
     expect(failureOf(() => expect(FRESH).not.toMeetLimit("p99 < 1ms during partition"))).toContain(
-      "there was no partition",
+      "the history has no times",
     );
   });
 

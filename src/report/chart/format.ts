@@ -1,34 +1,17 @@
 /** Formats numbers, times, values and operations consistently for the report. */
 
-import { formatDuration, formatList, formatNumber } from "../../../checker/base/text.js";
+import { formatDuration, formatList, formatNumber, formatPercent, formatRate } from "../../../checker/base/text.js";
 import type { Json } from "../../../checker/history/event.js";
 import type { Operation } from "../../../checker/history/operation.js";
 import type { ShownOperation } from "../../../checker/linearizability/details.js";
 import { isArray } from "../../../checker/base/json.js";
 
-export { formatDuration, formatList, formatNumber };
+export { formatDuration, formatList, formatNumber, formatPercent, formatRate };
 
 const SPACE = "\u00a0";
 
-/** 0..1 -> `12.4 %`. Never rounds to `0 %` or `100 %`. */
-export const formatPercent = (share: number): string => {
-  if (share === 0) return `0${SPACE}%`;
-  if (share === 1) return `100${SPACE}%`;
-  const hundred = share * 100;
-  if (hundred < 0.01) return `<${SPACE}0.01${SPACE}%`;
-  if (hundred > 99.99) return `>${SPACE}99.99${SPACE}%`;
-  const digits = hundred < 0.1 || hundred > 99.9 ? 2 : 1;
-  return `${hundred.toFixed(digits)}${SPACE}%`;
-};
-
-const trimZero = (digits: string): string => digits.replace(/\.0$/, "");
-
 /** A time in the run, ns since its start: `4.512 s`. */
 export const formatTime = (ns: number, digits = 3): string => `${(ns / 1e9).toFixed(digits)}${SPACE}s`;
-
-/** Operations per second. */
-export const formatRate = (perSecond: number): string =>
-  `${perSecond >= 100 ? formatNumber(Math.round(perSecond)) : trimZero(perSecond.toFixed(1))}/s`;
 
 /** JSON on one line, truncated after `max` characters. */
 export const formatJson = (json: Json, max = 60): string =>

@@ -33,7 +33,7 @@ export const renderPanel = (view: View, data: PanelData): Html => {
   if (view.tab === "operations") return renderList(view, data);
   if (view.tab === "setup") return renderSetup(payload);
   if (view.tab === "latency")
-    return html`<h2>Latency of successful operations</h2><p class="note">Solid: p50. Dashed: p95. Dotted: p99.</p><div id="plots"></div>`;
+    return html`<h2>Latency</h2><p class="note">Solid: p50. Dashed: p95. Dotted: p99.</p><div id="plots"></div>`;
   if (view.selected?.kind === "operation") return renderOperation(view.selected.position, data);
   if (view.selected?.kind === "fault") return renderFault(view.selected.id, data);
   return html`${renderWhy(payload, view.violation)}${renderShares(view, data)}${renderRemarkable(data)}`;

@@ -1,146 +1,204 @@
-import { expect, test } from "vitest";
-import type { FaultEvent } from "../../../checker/history/event.js";
-import { checkPerformance, measurePerformance } from "../../../checker/run/performance.js";
+import { describe, expect, test } from "vitest";
+import type { FaultEvent, Json, RunEvent } from "../../../checker/history/event.js";
+import type { History } from "../../../checker/history/operation.js";
 import { quantile, quantiles, sortNumbers } from "../../../checker/quantile.js";
-import { chooseWindowMs } from "../../../checker/run/windows.js";
-import { draws } from "../staleness/draws.js";
+import { checkPerformance, measurePerformance } from "../../../checker/run/performance.js";
+import { describeAvailability, formatLatency } from "../../../checker/run/performance-text.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
 
 // One event is one millisecond.
-const fault = (index: number, phase: "begin" | "end", id = "f1"): FaultEvent => ({
-  index,
-  time: index * 1e6,
-  process: "nemesis",
-  type: "info",
-  f: "kill",
-  phase,
-  fault: id,
-  value: null,
-});
+const partition = (from: number, to: number, fault = "f1"): FaultEvent[] =>
+  (
+    [
+      ["begin", from],
+      ["end", to],
+    ] as const
+  ).map(([phase, index]) => ({
+    index,
+    time: index * 1e6,
+    process: "nemesis",
+    type: "info",
+    f: "partition",
+    phase,
+    fault,
+    value: null,
+  }));
 
-test("a history without operations has full availability", () => {
-  const verdict = checkPerformance(history([]));
-  expect(verdict.status).toBe("valid");
-  expect(verdict.details).toEqual({
-    operations: 0,
-    ok: 0,
-    fail: 0,
-    info: 0,
-    durationMs: 0,
-    rate: 0,
-    availability: 1,
-    availabilityUnderFault: null,
-    longestOutageMs: 0,
-    longestOutageAtMs: 0,
-    byF: {},
-    errors: {},
-    windowMs: 0.001,
-    windows: [],
+/** One client, with an operation of 2 ms every `step` ms. */
+const steady = (from: number, to: number, more: Partial<Line> = {}, step = 10): Line[] =>
+  Array.from({ length: (to - from) / step }, (_, i) =>
+    w(from + i * step, from + i * step + 2, 1, { process: 0, ...more }),
+  );
+
+const TIMEOUT = { process: 0, type: "info", error: "timeout: no answer" } as const;
+const REFUSED = { type: "fail", error: "unreachable: refused" } as const;
+
+/** As recorded by a run with one client. */
+function recorded(lines: readonly Line[], unsent: Json, rate: number | null = 100): History {
+  const event = (f: string, value: Json): RunEvent => ({
+    index: 0,
+    time: 0,
+    process: "nemesis",
+    type: "info",
+    f,
+    phase: "run",
+    value,
+  });
+  const load = { clients: 1, timeLimitMs: 60_000, rate, datacenters: [] };
+  return { ...history(lines), run: [event("start", { load }), event("unsent", unsent)] };
+}
+
+const writesOf = (lines: readonly Line[], faults: FaultEvent[] = []) =>
+  measurePerformance(history(lines, faults)).write!;
+const describeService = (given: History): string =>
+  describeAvailability(measurePerformance(given)).replaceAll("\u00a0", " ");
+
+describe("what a history does not show is not measured", () => {
+  test("without operations", () => {
+    expect(checkPerformance(history([])).details).toEqual({
+      span: null,
+      read: null,
+      write: null,
+      faults: [],
+      errors: {},
+    });
+  });
+
+  test("without times", () => {
+    const { operations, ...rest } = history(steady(0, 100));
+    const timeless = { ...rest, operations: operations.map((op) => ({ ...op, invokedTime: 0, completedTime: 0 })) };
+    const none = { durationMs: null, throughput: null, latency: null, availability: null, longestOutageMs: null };
+    expect(measurePerformance(timeless).write).toMatchObject({ ok: 10, ...none });
+    expect(checkPerformance(timeless).because).toBe("Writes: 10 ok; latency not measured.");
+  });
+
+  test("without due times, or with malformed counts", () => {
+    expect(writesOf(steady(0, 100)).unsent).toBeNull();
+    expect(measurePerformance(recorded(steady(0, 100), [], null)).write?.unsent).toBeNull();
+    expect(measurePerformance(recorded(steady(0, 100), [])).write?.unsent).toBe(0);
+    for (const forged of [[[0, 0, 1e15]], [[0, -1, 1]], "many", [[0]]])
+      expect(measurePerformance(recorded(steady(0, 100), forged)).write?.unsent).toBeNull();
   });
 });
 
-test("outcomes, rate, latencies and errors are counted by operation", () => {
-  const details = measurePerformance(
+test("reads and writes are separate, and a transaction is a write if it writes", () => {
+  const txn = (from: number, value: Json): Line => ({ from, to: from + 5, f: "txn", value });
+  const { read, write, errors } = measurePerformance(
     history([
       w(0, 10, 1),
-      w(10, 30, 2),
-      r(30, 31, 2),
-      r(31, 41, null, { type: "fail", error: "timeout: no answer in 10 ms" }),
-      w(41, 100, 3, { type: "info", error: "timeout" }),
-      w(50, null, 4),
+      cas(11, 12, 7, 8, { type: "fail", error: "mismatch: found 1" }),
+      r(30, 31, 1),
+      txn(40, [["r", "x", null]]),
+      txn(95, [
+        ["r", "x", null],
+        ["w", "x", 2],
+      ]),
+      { from: 200, to: 900, f: "dump", value: {} },
     ]),
   );
-  expect(details).toMatchObject({ operations: 6, ok: 3, fail: 1, info: 2, durationMs: 100, rate: 30 });
-  expect(details.availability).toBeCloseTo(3 / 6);
-  expect(details.errors).toEqual({ timeout: 2 });
-  expect(details.byF).toEqual({
-    write: { ok: 2, fail: 0, info: 2, latency: { count: 2, p50: 10, p95: 20, p99: 20, max: 20, mean: 15 } },
-    read: { ok: 1, fail: 1, info: 0, latency: { count: 1, p50: 1, p95: 1, p99: 1, max: 1, mean: 1 } },
+  expect(read).toMatchObject({ ok: 2, fail: 0, throughput: 20, latency: { samples: 2, mean: { ms: 3 } } });
+  expect(write).toMatchObject({ ok: 2, fail: 1, rejected: 1, availability: 1, latency: { mean: { ms: 7.5 } } });
+  expect(errors).toEqual({ mismatch: 1 });
+});
+
+describe("latency", () => {
+  test("among timeouts is a lower bound, and is marked with too few samples", () => {
+    const { latency } = writesOf([...steady(0, 180), w(200, 700, 1, TIMEOUT), w(701, 1201, 1, TIMEOUT)]);
+    const shown = [latency!.p50, latency!.p95, latency!.p99].map(formatLatency);
+    expect(shown.join(", ").replaceAll("\u00a0", " ")).toBe("2.0 ms, > 500 ms, > 500 ms*");
+  });
+
+  test("does not improve through quick failures", () => {
+    expect(writesOf([w(0, 50, 1), ...steady(100, 200, REFUSED)]).latency).toMatchObject({
+      samples: 1,
+      p50: { ms: 50 },
+    });
+  });
+
+  test("includes what a stuck client could not send", () => {
+    const around = [...steady(0, 1000), ...steady(2010, 3000)];
+    const timedOut = [...around, w(1000, 2000, 1, TIMEOUT)];
+    expect(writesOf(timedOut).latency?.p95.ms).toBe(2);
+    expect(measurePerformance(recorded(timedOut, [[1000, 7, 99]])).write).toMatchObject({
+      unsent: 99,
+      latency: { samples: 200, p95: { ms: 1000, isLowerBound: true } },
+    });
+    // 299 values, of which the largest are 1000, 990, 980, ...
+    const stalled = recorded([...around, w(1000, 2000, 1, { process: 0 })], [[1000, 0, 99]]);
+    expect(measurePerformance(stalled).write?.latency?.p95).toMatchObject({ ms: 860, isLowerBound: false });
   });
 });
 
-test("a cas that did not match counts as available, one that was refused does not", () => {
-  const mismatch = cas(0, 1, 1, 2, { type: "fail", error: "mismatch: found 7" });
-  const refused = cas(2, 3, 1, 2, { type: "fail", error: "not-leader: ask n2" });
-  expect(measurePerformance(history([mismatch])).availability).toBe(1);
-  expect(measurePerformance(history([mismatch, refused])).availability).toBe(0.5);
-});
-
-test("dumps are not counted as client operations", () => {
-  const dump: Line = { from: 900, to: 1000, f: "dump", value: {}, key: null };
-  expect(measurePerformance(history([w(0, 10, 1), dump]))).toMatchObject({
-    operations: 1,
-    durationMs: 10,
-    byF: { write: {} },
-  });
-});
-
-test("availability under fault counts the operations that overlap an active fault", () => {
-  const lines = [
-    w(0, 1, 1),
-    w(2, 12, 2), // begins before the fault, ends during it
-    w(13, 14, 3, { type: "fail", error: "refused" }),
-    w(15, 40, 4, { type: "info", error: "timeout" }), // ends after it
-    w(41, 42, 5),
-  ];
-  const during = measurePerformance(history(lines, [fault(10, "begin"), fault(30, "end")]));
-  expect(during.availabilityUnderFault).toBeCloseTo(1 / 3);
-  expect(measurePerformance(history(lines)).availabilityUnderFault).toBeNull();
-});
-
-test("a fault that never ended lasts until the end of the run", () => {
-  const lines = [w(0, 1, 1), w(20, 21, 2, { type: "fail", error: "refused" }), w(50, 60, 3)];
-  expect(measurePerformance(history(lines, [fault(10, "begin")])).availabilityUnderFault).toBe(0.5);
-});
-
-test("overlapping faults count an operation once", () => {
-  const faults = [fault(1, "begin", "f1"), fault(3, "begin", "f2"), fault(5, "end", "f1"), fault(9, "end", "f2")];
-  const lines = [w(0, 2, 1), w(4, 6, 2), w(7, 8, 3, { type: "fail", error: "refused" }), w(11, 12, 4)];
-  expect(measurePerformance(history(lines, faults)).availabilityUnderFault).toBeCloseTo(2 / 3);
-});
-
-test("a fault within a longer one does not cut it short", () => {
-  const faults = [fault(1, "begin", "f1"), fault(2, "begin", "f2"), fault(3, "end", "f2"), fault(20, "end", "f1")];
-  const lines = [w(10, 11, 1), w(12, 13, 2, { type: "fail", error: "refused" }), w(30, 31, 3)];
-  expect(measurePerformance(history(lines, faults)).availabilityUnderFault).toBe(0.5);
-});
-
-test("the longest outage is the longest time without an ok, ends of the run included", () => {
-  expect(measurePerformance(history([w(0, 10, 1), w(10, 70, 2), w(70, 75, 3)]))).toMatchObject({
-    longestOutageMs: 60,
-    longestOutageAtMs: 10,
-  });
-  expect(measurePerformance(history([w(0, 10, 1), w(10, 70, 2, { type: "info" })]))).toMatchObject({
-    longestOutageMs: 60,
-    longestOutageAtMs: 10,
-  });
-  expect(measurePerformance(history([w(5, 50, 1, { type: "fail" })]))).toMatchObject({
-    longestOutageMs: 45,
-    longestOutageAtMs: 5,
-  });
-});
-
-test("windows hold the operations that completed in them, by operation and outcome", () => {
-  const { windows, windowMs } = measurePerformance(
-    history([w(0, 100, 1), w(110, 130, 2), r(110, 131, 2), r(8000, 9999, null, { type: "fail" }), w(9999, null, 3)]),
-  );
-  expect(windowMs).toBe(100);
-  expect(windows).toEqual([
-    { atMs: 100, f: "read", type: "ok", count: 1, p50: 21, p95: 21, p99: 21, max: 21 },
-    { atMs: 100, f: "write", type: "ok", count: 2, p50: 20, p95: 100, p99: 100, max: 100 },
-    { atMs: 9900, f: "read", type: "fail", count: 1, p50: 1999, p95: 1999, p99: 1999, max: 1999 },
-  ]);
-});
-
-test("a history of any length is cut into 20 to 120 windows", () => {
-  for (let ms = 0.5; ms < 1e9; ms *= 1.37) {
-    for (const from of [0, 3.3, 1e6 / 7]) {
-      const width = chooseWindowMs(from, from + ms);
-      const windows = Math.floor((from + ms) / width) - Math.floor(from / width) + 1;
-      expect(windows, `${from} ms + ${ms} ms by ${width} ms`).toBeGreaterThanOrEqual(20);
-      expect(windows).toBeLessThanOrEqual(120);
+describe("an outage", () => {
+  test("of writes is not hidden by reads, and has the same length with timeouts, refusals and one long wait", () => {
+    const reads = steady(3, 5003, { f: "read", process: 1 });
+    for (const down of [
+      [w(1000, 2500, 1, TIMEOUT), w(2501, 4000, 1, TIMEOUT)],
+      steady(1000, 4000, REFUSED),
+      [w(1000, 4000, 1, { process: 0 })],
+    ]) {
+      const given = history([...reads, ...steady(0, 1000), ...down, ...steady(4010, 5000)], partition(999, 4000));
+      const { read, write } = measurePerformance(given);
+      expect(write?.outages).toEqual([{ fromMs: 999, toMs: 4000 }]);
+      expect([read?.availability, write?.duringFaults?.availability, write?.outsideFaults?.availability]).toEqual([
+        1, 0, 1,
+      ]);
+      expect(describeService(given)).toBe(
+        "Writes were unavailable for 3 of 5 s, during partition f1. Reads were always available.",
+      );
     }
-  }
+  });
+
+  test("is neither a time without operations nor one of slow service", () => {
+    const slow = [1000, 1401, 1802].map((from) => w(from, from + 400, 1, { process: 0 }));
+    expect(writesOf([...steady(0, 1000), ...slow, ...steady(9000, 9100)])).toMatchObject({
+      availability: 1,
+      longestOutageMs: 0,
+    });
+  });
+
+  test("does not end with a compare-and-set that fails, and includes endless aborts", () => {
+    const mismatches = steady(1003, 2003, { process: 1, f: "cas", type: "fail", error: "mismatch" });
+    const around = [...steady(0, 1000), ...steady(2000, 3000)];
+    const aborts = steady(1000, 2000, { type: "fail", error: "conflict" });
+    expect(writesOf([...around, ...mismatches, ...steady(1000, 2000, REFUSED)]).longestOutageMs).toBe(1001);
+    expect(writesOf([...around, ...aborts]).longestOutageMs).toBe(1001);
+    expect(writesOf([...around, ...aborts.slice(0, 5), ...mismatches]).availability).toBe(1);
+  });
+
+  test("of one node lowers the availability by its share of the clients", () => {
+    const n2 = { process: 1, node: "n2" };
+    const given = history([
+      ...steady(0, 2000, { node: "n1" }),
+      ...steady(3, 1003, n2),
+      ...steady(1003, 2003, { ...n2, ...REFUSED }),
+    ]);
+    const { availability, outages, nodes } = measurePerformance(given).write!;
+    expect(outages).toEqual([]);
+    expect(availability).toBeCloseTo(0.75, 2);
+    expect(nodes.map((node) => [node.name, node.availability?.toFixed(2)])).toEqual([
+      ["n1", "1.00"],
+      ["n2", "0.50"],
+    ]);
+    expect(describeService(given)).toBe(
+      "Writes were available to the average client 75.0 % of the time (50.0 % on n2).",
+    );
+  });
+
+  test("belongs to its fault, which has a time to recover unless the outage never ends", () => {
+    const lines = [
+      ...steady(0, 1000),
+      ...steady(1000, 2500, REFUSED),
+      ...steady(2500, 4000),
+      ...steady(4000, 6000, REFUSED),
+    ];
+    const given = history(lines, [...partition(999, 2000), ...partition(3999, 5000, "f2")]);
+    expect(measurePerformance(given).faults.map(({ write }) => write)).toEqual([
+      { outageMs: 1498, recoveryMs: 497 },
+      { outageMs: 1993, recoveryMs: null },
+    ]);
+    expect(describeService(given)).toBe("Writes were unavailable for 3.5 of 6 s, during both partitions.");
+  });
 });
 
 test("quantiles are by nearest rank, sorted as numbers", () => {
@@ -150,28 +208,12 @@ test("quantiles are by nearest rank, sorted as numbers", () => {
   expect(quantiles(new Float64Array(0))).toBeNull();
 });
 
-test("quantiles are the same as after sorting", () => {
-  const draw = draws(3);
-  for (const distinct of [1, 2, 10, 1e9]) {
-    for (let count = 1; count < 300; count += 7) {
-      const values = Float64Array.from({ length: count }, () => Math.floor(draw() * distinct));
-      const ascending = sortNumbers(values);
-      const [p50, p95, p99, max] = [0.5, 0.95, 0.99, 1].map((q) => quantile(ascending, q));
-      expect(quantiles(values)).toMatchObject({ count, p50, p95, p99, max });
-    }
-  }
-});
-
-test("an operation or an error named __proto__ is counted like any other", () => {
-  const odd: Line = { from: 0, to: 1, f: "__proto__", value: 1, type: "fail", error: "__proto__" };
-  const { byF, errors } = measurePerformance(history([odd]));
-  expect(Object.keys(byF)).toEqual(["__proto__"]);
-  expect(Object.keys(errors)).toEqual(["__proto__"]);
-});
-
-test("the number of error names in the details is limited", () => {
-  const lines = Array.from({ length: 500 }, (_, i) => w(2 * i, 2 * i + 1, i, { type: "fail", error: `e${i} again` }));
-  const { errors } = measurePerformance(history(lines));
+test("an error named __proto__ is counted like any other, and the number of names is limited", () => {
+  const names = ["__proto__", ...Array.from({ length: 499 }, (_, i) => `e${i} again`)];
+  const { errors } = measurePerformance(
+    history(names.map((error, i) => w(2 * i, 2 * i + 1, i, { type: "fail", error }))),
+  );
   expect(Object.keys(errors)).toHaveLength(101);
+  expect(Object.keys(errors)).toContain("__proto__");
   expect(errors["(other)"]).toBe(400);
 });

@@ -3,6 +3,7 @@ import type { Line } from "./histories.js";
 import { cas, history, r, randomHistory, w } from "./histories.js";
 import { isAtomic, smallestK } from "./brute.js";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
+import type { StaleRead } from "../../../checker/staleness/details.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
 import { wilsonInterval } from "../../../checker/staleness/wilson.js";
 import { chooseSeed, rounds } from "../../rounds.js";
@@ -55,12 +56,15 @@ test("every overwriter counts as a version", () => {
   expect(verdict.details.worst[0]).toMatchObject({ staleForMs: 5, overwrittenBy: 2 });
 });
 
-test("an indefinite write overwrites nothing until a read has returned it", () => {
-  expect(check(w(0, 1, 1), w(2, null, 2), r(10, 11, 1)).status).toBe("valid");
-  const seen = check(w(0, 1, 1), w(2, null, 2), r(4, 5, 2), r(10, 11, 1));
-  expect(seen.details.worst[0]).toMatchObject({ invoked: 10, staleForMs: 5, overwrittenBy: 2 });
-  expect(seen.witness).toEqual([0, 1, 2, 4, 5, 10, 11]);
-  expect(seen.because).toContain("after client 2 had read the newer value 2 (#4)");
+test("a read that missed only what another read had returned is an inversion, and not stale", () => {
+  expect(check(w(0, 1, 1), w(2, null, 2), r(10, 11, 1)).details).toMatchObject({ stale: 0, inversions: 0 });
+  for (const acknowledged of [null, 20]) {
+    const seen = check(w(0, 1, 1), w(2, acknowledged, 2), r(4, 5, 2), r(10, 11, 1));
+    expect(seen).toMatchObject({ status: "valid", details: { stale: 0, inversions: 1 } });
+    expect(seen.because).toContain("1 read missed only a write in progress");
+  }
+  const late = check(w(0, 1, 1), w(2, 8, 2), r(4, 5, 2), r(10, 11, 1)).details;
+  expect(late).toMatchObject({ stale: 1, inversions: 0, worst: [{ staleForMs: 2 }] });
 });
 
 test("a write took effect at the latest when a read returned its value, even if it completed later", () => {
@@ -202,8 +206,10 @@ test("with distinct values, every stale read matches the definition", () => {
       infoShare: i % 3 === 0 ? 0.2 : 0,
       correct: 0.6,
     });
-    const expected = byDefinition(random);
+    const found = byDefinition(random);
+    const expected = found.filter((read) => read !== null);
     const { details } = checkStaleness(random);
+    expect(details.inversions).toBe(found.length - expected.length);
     expect(
       [...details.worst].sort((a, b) => a.invoked - b.invoked),
       JSON.stringify(random.operations),
@@ -213,29 +219,29 @@ test("with distinct values, every stale read matches the definition", () => {
   expect(stale).toBeGreaterThan(rounds(1000));
 });
 
-/** Compares every read with all pairs of writes. For distinct values without cas. */
+/** Compares every read with all pairs of writes. For distinct values without cas. Null stands for an inversion. */
 const byDefinition = ({ operations }: History) => {
   const reads = operations.filter((op) => op.f === "read" && op.type === "ok");
   const writes = operations.filter((op) => op.f === "write" && op.type !== "fail");
   const readersOf = (write: Operation) =>
     reads.filter((read) => read.result === write.value && endOf(read) > write.invoked);
   const effectiveFrom = (write: Operation) => Math.min(endOf(write), ...readersOf(write).map(endOf));
-  return reads.flatMap((read) => {
+  return reads.flatMap((read): (StaleRead | null)[] => {
     const own = writes.find((write) => write.value === read.result);
     if (own !== undefined && own.invoked > endOf(read)) return [];
     const since = own === undefined ? -1 : effectiveFrom(own);
     const over = writes.filter(
       (write) => write !== own && write.invoked > since && effectiveFrom(write) < read.invoked,
     );
-    const first = over.sort((a, b) => effectiveFrom(a) - effectiveFrom(b))[0];
-    if (first === undefined) return [];
+    const first = over.filter((write) => endOf(write) < read.invoked).sort((a, b) => endOf(a) - endOf(b))[0];
+    if (first === undefined) return over.length === 0 ? [] : [null];
     return [
       {
         invoked: read.invoked,
         key: read.key,
         time: read.invokedTime,
         node: null,
-        staleForMs: read.invoked - effectiveFrom(first),
+        staleForMs: read.invoked - endOf(first),
         versionsBehind: over.length,
         overwrittenBy: first.invoked,
       },

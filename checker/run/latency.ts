@@ -1,0 +1,78 @@
+/** Latency percentiles that include timeouts, and that do not omit what a stuck client could not send. */
+
+import { addTo } from "../base/lists.js";
+import type { Latency, LatencyValue, LatencyWindow, TimeRange } from "./performance-details.js";
+
+/** How an operation ended, as far as latency and availability are concerned. */
+export const SERVED = 0;
+/** Answered, but far slower than usual, and so was the operation before or after it. */
+export const SLOW = 1;
+/** Answered after a single long wait, for example for an election. */
+export const STALLED = 2;
+export const TIMED_OUT = 3;
+// The following have no latency: a quick no would only flatter it.
+/** The answer was no: a compare-and-set found another value. */
+export const REJECTED = 4;
+/** A transaction lost a conflict. */
+export const ABORTED = 5;
+/** It failed quickly, without being processed. */
+export const REFUSED = 6;
+/** It was not part of the main phase, or had just begun when the history ended. */
+export const UNMEASURED = 7;
+
+/** One entry per operation, in order of invocation. The report's page has the same columns. */
+export interface LatencyColumns {
+  readonly startMs: Float64Array;
+  readonly endMs: Float64Array;
+  /** One of the constants above. */
+  readonly result: ArrayLike<number>;
+  /** Operations of the same kind that were due and not sent, because this one occupied the client. */
+  readonly blocked: ArrayLike<number>;
+}
+
+/**
+ * Nearest-rank percentiles of the operations in `rows`; null if none succeeded or timed out.
+ *
+ * A timeout is at least as slow as the time that it took. Measuring only what was sent would hide a stuck client behind
+ * one sample (coordinated omission; Tene, "How NOT to Measure Latency", 2015). So each operation that a timeout or a slow
+ * one blocked counts as equally slow, and those behind a stall count with the rest of that stall.
+ */
+export function measureLatency(columns: LatencyColumns, rows: Iterable<number>): Latency | null {
+  const { startMs, endMs, result, blocked } = columns;
+  const values: number[] = [];
+  let [samples, shortestTimeout] = [0, Number.POSITIVE_INFINITY];
+  for (const row of rows) {
+    const ended = result[row]!;
+    if (ended > TIMED_OUT) continue;
+    const ms = endMs[row]! - startMs[row]!;
+    samples++;
+    values.push(ms);
+    if (ended === TIMED_OUT) shortestTimeout = Math.min(shortestTimeout, ms);
+    const behind = ended === TIMED_OUT || ended === SLOW || ended === STALLED ? blocked[row]! : 0;
+    for (let i = 1; i <= behind; i++) values.push(ended === STALLED ? (ms * i) / (behind + 1) : ms);
+  }
+  if (samples === 0) return null;
+  const ascending = Float64Array.from(values).sort();
+  const percentile = (percent: number, samplesMin: number): LatencyValue => {
+    const ms = ascending[Math.ceil((percent * ascending.length) / 100) - 1]!;
+    return { ms, isLowerBound: shortestTimeout <= ms, hasFewSamples: samples < samplesMin };
+  };
+  const max = percentile(100, 10);
+  const mean = { ...max, ms: values.reduce((sum, ms) => sum + ms, 0) / values.length };
+  return { samples, p50: percentile(50, 10), p95: percentile(95, 20), p99: percentile(99, 100), max, mean };
+}
+
+/** Divides a range into `count` windows, and measures the operations that began in each. */
+export function measureWindows(
+  columns: LatencyColumns,
+  rows: Iterable<number>,
+  { fromMs, toMs, count }: TimeRange & { readonly count: number },
+): readonly LatencyWindow[] {
+  const width = (toMs - fromMs) / count;
+  const groups = new Map<number, number[]>();
+  for (const row of rows) addTo(groups, Math.floor((columns.startMs[row]! - fromMs) / width), row);
+  return Array.from({ length: count }, (_, i) => {
+    const latency = measureLatency(columns, groups.get(i) ?? []);
+    return latency === null ? [] : { fromMs: fromMs + i * width, toMs: fromMs + (i + 1) * width, latency };
+  }).flat();
+}

@@ -1,0 +1,161 @@
+/** Classifies the operations of a history for all measurements: their kind, their client, and how they ended. */
+
+import { addTo, countBelow } from "../base/lists.js";
+import { memoize } from "../base/memoize.js";
+import type { History } from "../history/operation.js";
+import { columnsOf, FAIL, INFO, NEVER, OK, type OperationColumns } from "../history/operation-columns.js";
+import { quantile, sortNumbers } from "../quantile.js";
+import {
+  ABORTED,
+  type LatencyColumns,
+  REFUSED,
+  REJECTED,
+  SERVED,
+  SLOW,
+  STALLED,
+  TIMED_OUT,
+  UNMEASURED,
+} from "./latency.js";
+import type { OperationKind, TimeRange } from "./performance-details.js";
+import { countMainOperations, readRunRecord, readUnsent, type RunRecord } from "./run-record.js";
+import { effectsOfRow } from "./vacuity.js";
+
+/** Shorter waits are latency, not an outage. */
+export const OUTAGE_MIN_MS = 200;
+/** An answer is slow if it also took this many times the median of its kind, over all clients and for its own. */
+const SLOW_FACTOR = 10;
+const OWN_SAMPLES_MIN = 3;
+
+/** One entry per operation of the history. An operation without a completion lasts until the last event. */
+export interface Samples extends LatencyColumns {
+  /** The main phase; null: it has no operations, or they have no times. */
+  readonly span: TimeRange | null;
+  /** The operations of the main phase, without dumps. */
+  readonly rows: { readonly [kind in OperationKind]: readonly number[] };
+  readonly isWrite: Uint8Array;
+  /** Also if the answer was slow. */
+  readonly isRejected: Uint8Array;
+  /** Processes that replaced each other are one client. */
+  readonly client: Int32Array;
+  /** Operations that were due and not sent while this one was in progress. Null: the history has no due times. */
+  readonly unsent: { readonly [kind in OperationKind]: Uint32Array } | null;
+}
+
+export const classifyOperations = memoize((history: History): Samples => {
+  const columns = columnsOf(history);
+  const { count, f, names, completed, invokedTime, completedTime } = columns;
+  const record = readRunRecord(history);
+  const [mainCount, dump] = [countMainOperations(history), names.indexOf("dump")];
+  const rows = { read: [] as number[], write: [] as number[] };
+  const isWrite = new Uint8Array(count);
+  let [firstMs, lastMs] = [Number.POSITIVE_INFINITY, 0];
+  for (let row = 0; row < count; row++) {
+    if (f[row] === dump) continue;
+    isWrite[row] = Number(effectsOfRow(columns, row, record?.operations).writes);
+    if (row >= mainCount) continue;
+    rows[isWrite[row] === 1 ? "write" : "read"].push(row);
+    firstMs = Math.min(firstMs, invokedTime[row]! / 1e6);
+    lastMs = Math.max(lastMs, (completed[row] === NEVER ? invokedTime : completedTime)[row]! / 1e6);
+  }
+  const startMs = invokedTime.map((ns) => ns / 1e6);
+  const endMs = completedTime.map((ns, row) => (completed[row] === NEVER ? lastMs : ns / 1e6));
+  const result = new Uint8Array(count).fill(UNMEASURED);
+  const isRejected = new Uint8Array(count);
+  const client = identifyClients(columns, record);
+  for (const own of [rows.read, rows.write]) {
+    for (const row of own) {
+      result[row] = classifyResult(columns, row, endMs[row]! - startMs[row]!);
+      isRejected[row] = Number(result[row] === REJECTED || result[row] === ABORTED);
+    }
+    markSlowAnswers({ startMs, endMs, result, client }, own);
+  }
+  const unsent = countUnsent(history, columns);
+  const blocked = Uint32Array.from(isWrite, (writes, row) => unsent?.[writes === 1 ? "write" : "read"][row] ?? 0);
+  const finalMs = (history.run?.findLast((event) => event.f === "final")?.time ?? 0) / 1e6;
+  const toMs = Math.min(firstMs + (record?.load?.timeLimitMs ?? Number.POSITIVE_INFINITY), Math.max(lastMs, finalMs));
+  const span = toMs > firstMs ? { fromMs: firstMs, toMs } : null;
+  return { span, rows, isWrite, isRejected, client, startMs, endMs, result, blocked, unsent };
+});
+
+export function groupByClient(client: Int32Array, rows: readonly number[]): Map<number, number[]> {
+  const groups = new Map<number, number[]>();
+  for (const row of rows) addTo(groups, client[row]!, row);
+  return groups;
+}
+
+/** The error text up to the first colon or blank. */
+export const errorName = (error: string | undefined): string => /^[^\s:]*/.exec(error ?? "")?.[0] ?? "";
+
+/** The names of errors in kvtest, Jepsen and Maelstrom. */
+const REJECTION = /mismatch|precondition|not-?found|does-?not-?exist|empty/i;
+const ABORT = /conflict|abort|rollback|serializ|deadlock/i;
+const TIMEOUT = /time-?out|timed|no-quorum|partial/i;
+
+function classifyResult({ type, f, names, completed, errors }: OperationColumns, row: number, ms: number): number {
+  if (type[row] === OK) return SERVED;
+  if (completed[row] === NEVER) return ms >= OUTAGE_MIN_MS ? TIMED_OUT : UNMEASURED;
+  const error = errors.get(row) ?? "";
+  if (type[row] === FAIL) {
+    // Other tools give no reason when a compare-and-set fails or a lock is taken.
+    if (error === "" ? !["read", "write"].includes(names[f[row]!]!) : REJECTION.test(errorName(error))) return REJECTED;
+    if (ABORT.test(errorName(error))) return ABORTED;
+  }
+  return ms >= OUTAGE_MIN_MS || TIMEOUT.test(errorName(error)) ? TIMED_OUT : REFUSED;
+}
+
+/** `rows`: the operations of one kind. */
+function markSlowAnswers(
+  { startMs, endMs, result, client }: Pick<Samples, "startMs" | "endMs" | "client"> & { readonly result: Uint8Array },
+  rows: readonly number[],
+): void {
+  const isAnswered = (row: number): boolean => result[row] !== TIMED_OUT && result[row]! < REFUSED;
+  const answerMs = (row: number | undefined): number =>
+    row !== undefined && isAnswered(row) ? endMs[row]! - startMs[row]! : 0;
+  if (rows.every((row) => answerMs(row) < OUTAGE_MIN_MS)) return;
+  const findMedian = (some: readonly number[]) => quantile(sortNumbers(some.filter(isAnswered).map(answerMs)), 0.5);
+  const median = findMedian(rows);
+  for (const own of groupByClient(client, rows).values()) {
+    // A client in a distant data centre is always slower than the others.
+    const usualMs = Math.max(median, own.length < OWN_SAMPLES_MIN ? 0 : findMedian(own));
+    for (const [i, row] of own.entries()) {
+      const ms = answerMs(row);
+      if (ms >= OUTAGE_MIN_MS && ms >= SLOW_FACTOR * usualMs)
+        result[row] = Math.max(answerMs(own[i - 1]), answerMs(own[i + 1])) > ms / 2 ? SLOW : STALLED;
+    }
+  }
+}
+
+/** Without a known number of clients, a new process replaces the first one that has ended with an unknown outcome. */
+function identifyClients({ count, process, type, invoked, completed }: OperationColumns, record: RunRecord | null) {
+  const clients = record?.load?.clients;
+  if (clients !== undefined) return process.map((each) => each % clients);
+  const client = new Int32Array(count);
+  const known = new Map<number, number>();
+  const ended = new Set<number>();
+  for (let row = 0; row < count; row++) {
+    let own = known.get(process[row]!);
+    if (own === undefined) {
+      const [replaced] = ended;
+      const isReplacement = replaced !== undefined && completed[replaced]! < invoked[row]!;
+      own = isReplacement ? client[replaced]! : process[row]!;
+      if (isReplacement) ended.delete(replaced);
+      known.set(process[row]!, own);
+    }
+    client[row] = own;
+    if (type[row] === INFO && completed[row] !== NEVER) ended.add(row);
+  }
+  return client;
+}
+
+function countUnsent(history: History, { count, invoked }: OperationColumns): Samples["unsent"] {
+  const entries = readUnsent(history);
+  if (entries === null) return null;
+  const unsent = { read: new Uint32Array(count), write: new Uint32Array(count) };
+  for (const [index, reads, writes] of entries) {
+    const row = countBelow(invoked, index);
+    if (invoked[row] !== index) continue;
+    unsent.read[row]! += reads;
+    unsent.write[row]! += writes;
+  }
+  return unsent;
+}

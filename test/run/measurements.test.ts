@@ -1,0 +1,123 @@
+/** Simulated runs whose figures are known in advance. */
+
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import type { RunVerdict } from "../../checker/judge.js";
+import { parseRunFlags, type RunFlags } from "../../src/config/flags.js";
+import { readCheckerDetails } from "../../src/report/findings.js";
+import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
+
+const dir = freshDir();
+afterAll(() => rmSync(dir, { recursive: true, force: true }));
+
+async function simulate(options: string, ...more: readonly string[]) {
+  const { stdout } = await kvtestHere(["run", "--simulate", "--seed", "1", ...options.split(" "), ...more], dir);
+  const verdict = JSON.parse(readFileSync(join(dir, "runs/latest/verdict.json"), "utf8")) as RunVerdict;
+  const { statistics, fresh } = readCheckerDetails(verdict);
+  return { stdout, fresh, ...statistics!, read: statistics!.read!, write: statistics!.write! };
+}
+
+const expectWithinTenth = (value: number | null | undefined, expected: number): void => {
+  expect(value).toBeGreaterThan(0.9 * expected);
+  expect(value).toBeLessThan(1.1 * expected);
+};
+
+const OUTAGE = ["--nodes", "3", "--time-limit", "6", "--faults", "at 2s isolate n1 for 3s"];
+
+test.each([
+  [3, 2],
+  [20, 1],
+  [20, 50],
+  [200, 1],
+  [200, 3],
+  [500, 100],
+  [1500, 10],
+])("an outage of writes of 3 s measures 3 s at a rate of %i with %i clients", async (rate, clients) => {
+  const { read, write, faults } = await simulate(`--rate ${rate} --concurrency ${clients}`, ...OUTAGE);
+  for (const ms of [write.unavailableMs, write.longestOutageMs, faults[0]?.write?.outageMs])
+    expectWithinTenth(ms, 3000);
+  expectWithinTenth(write.availability, 0.5);
+  expect(read.availability).toBe(1);
+});
+
+test("it also does without a rate, but then nothing is due", async () => {
+  const { write } = await simulate("--rate max --concurrency 2", ...OUTAGE);
+  expectWithinTenth(write.unavailableMs, 3000);
+  expect(write.unsent).toBeNull();
+});
+
+test("while writes are blocked, reads keep their rate and the writes that were due are counted", async () => {
+  const { read, write, stdout } = await simulate("--rate 500", ...OUTAGE);
+  for (const period of [read.duringFaults, read.outsideFaults]) expectWithinTenth(period?.throughput, 300);
+  expectWithinTenth(write.ok + write.fail + write.info + write.unsent!, 6 * 200);
+  expect(write.duringFaults?.latency?.p50).toMatchObject({ isLowerBound: true });
+  expect(write.latency?.p95).toMatchObject({ isLowerBound: true });
+  expect(stdout).toContain("Writes were unavailable for 3 of 6 s, during partition f1.");
+});
+
+test("transactions that only read are still sent while those that write are blocked", async () => {
+  const { read, write } = await simulate("--workload long-fork --rate 100", ...OUTAGE);
+  expectWithinTenth(write.unavailableMs, 3000);
+  expect(read.duringFaults?.throughput).toBeGreaterThan(0.8 * 60);
+});
+
+test("a leader that is cut off for 9 of 10 s misses all limits on its service", async () => {
+  const suite = join(repoRoot, "test/run/write-outage.yaml");
+  const { exitCode, stdout } = await kvtestHere(["ci", suite, "--retries", "0"], dir);
+  expect(exitCode).toBe(1);
+  for (const limit of ["availability", "outage", "p99", "throughput"])
+    expect(stdout.replace(/\s+/g, " ")).toContain(`${limit} of writes`);
+});
+
+// The medians of the order statistics of five delays. With few keys, a later write of the same key would often overtake.
+test.each([
+  [1, 129],
+  [2, 314],
+  [3, 500],
+  [4, 686],
+  [5, 871],
+])(
+  "with delays of 0 to 1000 ms and default timeouts, a quorum of %i of 5 followers takes %i ms",
+  async (quorum, ms) => {
+    const load = "--keys 200 --mix write=100 --concurrency 100 --rate 80 --time-limit 10 --allow-vacuous";
+    const { write } = await simulate(`--nodes 6 --write-quorum ${quorum} --replication-delay 0..1000 ${load}`);
+    expectWithinTenth(write.latency?.p50.ms, ms);
+    expect(write).toMatchObject({ info: 0, availability: 1 });
+  },
+);
+
+test("with all followers in the quorum, reads from them are inversions but never stale", async () => {
+  const { fresh } = await simulate(
+    "--nodes 3 --write-quorum 2 --read-from any --replication-delay 0..300 --time-limit 3",
+  );
+  expect(fresh?.stale).toBe(0);
+  expect(fresh?.inversions).toBeGreaterThan(10);
+});
+
+test("after all nodes were killed, the time to recover is that of an election", async () => {
+  const run = "--mode raft --nodes 3 --rate 100 --time-limit 5 --faults".split(" ");
+  const recover = async (limit: string) =>
+    (await kvtestHere(["run", "--simulate", "--seed", "1", ...run, "at 2s kill all for 1s", "--expect", limit], dir))
+      .exitCode;
+  expect([await recover("recovery < 200ms"), await recover("recovery of writes < 1.5s during kill")]).toEqual([1, 0]);
+});
+
+test("clients far from a cut-off data centre stay available", async () => {
+  const place = "--mode quorum --datacenters eu=2,us=1 --wan-delay eu-us=20 --concurrency 12 --rate 200 --time-limit 6";
+  const { write } = await simulate(place, "--faults", "at 2s isolate n3 for 3s");
+  expect(write.datacenters.map(({ name }) => name)).toEqual(["eu", "us"]);
+  expect(write.datacenters[0]?.availability).toBe(1);
+  expectWithinTenth(write.datacenters[1]?.availability, 0.5);
+});
+
+test("default timeouts grow with the delays, and given ones do not", () => {
+  const parse = (flags: RunFlags) => parseRunFlags({ mode: "raft", ...flags }, 1);
+  expect(parse({ replicationDelay: "0..1000" })).toMatchObject({
+    value: { timeoutMs: 5000, protocol: { quorumTimeoutMs: 2500, electionTimeoutMs: [1500, 3000] } },
+  });
+  expect(parse({ datacenters: "eu=2,us=1", wanDelay: "eu-us=1000" })).toMatchObject({ value: { timeoutMs: 5500 } });
+  expect(parse({ replicationDelay: "0..1000", timeout: "700", set: ["quorum-timeout=300"] })).toMatchObject({
+    value: { timeoutMs: 700, protocol: { quorumTimeoutMs: 300 } },
+  });
+});
