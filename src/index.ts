@@ -25,7 +25,7 @@ export {
 export type { Container } from "./client/container.js";
 export type { LaunchTemplate, NodeDefinition } from "./client/nodes.js";
 export type { Endpoint } from "./core/endpoint.js";
-export type { HttpRequest, HttpTemplate } from "./client/http-template.js";
+export type { HttpRequest, HttpTemplate, ReplyPattern } from "./client/http-template.js";
 export type { TxnStep } from "./workload/txn.js";
 export { defineConfig, type SuiteDefinition, type SuiteFlags, type TestDefinition } from "./suite/definition.js";
 export type { RunConfig } from "./config/config.js";

@@ -16,12 +16,16 @@ export interface SocketInfo {
 
 export const ANY_HOST = "*";
 
-/** The sockets that each group of processes has open. Null if they cannot be seen, for example those of another user. */
+/**
+ * The sockets that each group of processes has open. Null if they cannot be seen, for example those of another user.
+ * `inNetworkOf`: a process in their network namespace.
+ */
 export async function listSockets(
   groups: readonly (readonly number[])[],
+  inNetworkOf: number | "self" = "self",
 ): Promise<readonly (readonly SocketInfo[])[] | null> {
   if (!existsSync("/proc/self/net/tcp")) return listSocketsWithLsof(groups);
-  const table = readSocketTable();
+  const table = readSocketTable(inNetworkOf);
   const inodes = groups.map((pids) => pids.flatMap(listSocketInodes));
   if (inodes.flat().includes(null)) return null;
   return inodes.map((own) => table.filter(({ inode }) => own.includes(inode)));

@@ -10,6 +10,8 @@ import { DEFAULT_EXTERNAL_NETWORK } from "../cluster/private-network.js";
 import { type ChosenDatabase, parseTestFlags } from "../config/external-test.js";
 import type { ClusterClients, Database, StartContext } from "../run/database.js";
 import { describePlacement } from "../run/placement.js";
+import { checkDefinition, findEndpoint } from "./check-definition.js";
+import { routeClients } from "./routing.js";
 
 /** `cwd`: where nodes and client programs start, unless the definition says otherwise. */
 export function createExternalDatabase(chosen: ChosenDatabase, cwd: string): Database {
@@ -39,7 +41,14 @@ export function createExternalDatabase(chosen: ChosenDatabase, cwd: string): Dat
       const cluster = await (definition.attach === undefined
         ? Cluster.start({ ...describePlacement(context), seed, database: definition, cwd })
         : AttachedCluster.open(nodes, definition));
-      return { cluster, clients: describeClients(context, cluster, { definition, cwd }) };
+      try {
+        const { writers, unreadable, exits } = await checkDefinition(cluster, { ...chosen, definition }, context);
+        const direct = { ...describeClients(context, cluster, { definition, cwd }), unreadable };
+        return { cluster, exits, clients: routeClients(direct, { definition, test: context.test, writers }) };
+      } catch (error) {
+        await cluster.stop();
+        throw error;
+      }
     },
   };
 }
@@ -57,7 +66,10 @@ function describeClients(
     open: (home, mapping) =>
       new AdapterClient({
         home,
-        open: () => createDatabaseClient(definition, cluster.endpointOf(home), cwd),
+        open: () =>
+          createDatabaseClient(definition, cluster.endpointOf(home), cwd, (url) =>
+            findEndpoint(cluster, definition, url),
+          ),
         timeoutMs: test.timeoutMs,
         mapping,
         operations: test.workload.name === "custom" ? test.workload.operations : undefined,

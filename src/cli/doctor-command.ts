@@ -1,4 +1,4 @@
-/** `kvtest doctor`: reports which features work on this machine or on remote hosts, and how to install what is missing. */
+/** `kvtest doctor`: tries out a definition, or reports which features work on this machine or on remote hosts. */
 
 import { Command } from "commander";
 import { checkEnvironment, type EnvironmentCheck } from "../doctor/check-environment.js";
@@ -7,17 +7,28 @@ import type { Flags } from "../config/option.js";
 import { DATABASES } from "../database/catalogue.js";
 import { checkHosts } from "../doctor/check-hosts.js";
 import { describeDatabase } from "../doctor/describe-database.js";
-import { allowOnly } from "./given-options.js";
+import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";
 import { EXIT, UsageError } from "./exit.js";
-import { HOST_OPTIONS } from "../config/flags.js";
+import { HOST_OPTIONS, type RunFlags } from "../config/flags.js";
+import { toKebabCase } from "../../checker/base/text.js";
+import { DefinitionError } from "../adapter/preflight.js";
+import { REFERENCE_DB } from "../config/external-test.js";
+import { RUN_OPTIONS } from "../config/run-options.js";
+import { describePreflight } from "../doctor/try-database.js";
+import { DATABASE_OPTIONS, findProjectDatabase, requireSource } from "../spec/database.js";
+import { startTrial } from "./start-trial.js";
 import { addOptions } from "./test-options.js";
 import { paint, readTerminalStyle } from "./verdict-text.js";
 
 const MARKS = { ok: "valid", missing: "unknown", broken: "invalid" } as const;
 
+const DEFINITION_OPTIONS = Object.fromEntries(
+  Object.entries(RUN_OPTIONS).filter(([name]) => name !== "db" && DATABASE_OPTIONS.includes(toKebabCase(name))),
+);
+
 export function doctorCommand(): Command {
-  return addOptions(new Command(), HOST_OPTIONS)
-    .option("--db [name]", "describe this database and require what its tests need; without a name: list all")
+  return addOptions(new Command(), { ...HOST_OPTIONS, ...DEFINITION_OPTIONS })
+    .option("--db [name]", "a definition file to try out, or a known database to describe; without a name: list all")
     .option("--json", "print the results as JSON")
     .addHelpText(
       "after",
@@ -26,17 +37,25 @@ Examples:
   kvtest doctor
   kvtest doctor --db
   kvtest doctor --db redis
+  kvtest doctor --db ./db.yaml
   kvtest doctor --hosts db-1,db-2,db-3
 
-Every feature is tried out; nothing is installed.
-Exit codes: 0 kvtest run works, 254 something that it needs is missing, 255 kvtest failed`,
+With a definition, also that of a kvtest.config file in this folder, it starts the cluster and runs the preflight.
+Otherwise, or with --db reference, every feature of this machine is tried out; nothing is installed.
+Exit codes: 0 kvtest run works, 254 something is missing or wrong, 255 kvtest failed`,
     )
     .action(
       async (
         flags: Flags<typeof HOST_OPTIONS> & { readonly db?: string | true; readonly json?: boolean },
         command: Command,
       ) => {
-        const { db = null, hosts } = flags;
+        const { hosts } = flags;
+        if (flags.db === undefined && hosts === undefined && (await hasOwnDefinition()))
+          await addProjectDatabase(command);
+        const { db: named = REFERENCE_DB } = command.opts<typeof flags>();
+        if (typeof named === "string" && /[./]/.test(named) && hosts === undefined)
+          return tryDefinition(named, command.opts(), flags.json === true);
+        const db = named === REFERENCE_DB ? null : named;
         if (db === true) {
           allowOnly(command, "db", []);
           process.stdout.write(await describeDatabases(null));
@@ -45,7 +64,10 @@ Exit codes: 0 kvtest run works, 254 something that it needs is missing, 255 kvte
         const problems = [
           ...(db === null || Object.hasOwn(DATABASES, db)
             ? []
-            : [invalidValue("--db", db, `expected one of ${Object.keys(DATABASES).join(", ")}`)]),
+            : [invalidValue("--db", db, `expected one of ${Object.keys(DATABASES).join(", ")}, or a file`)]),
+          ...listGivenOptions(command)
+            .filter((name) => name in DEFINITION_OPTIONS)
+            .map((name) => `--${toKebabCase(name)} requires --db with the file of a definition`),
           ...(db === null || hosts === undefined ? [] : ["--db cannot be combined with --hosts"]),
           ...(flags.via === undefined || hosts !== undefined ? [] : [`--via "${flags.via}" requires --hosts`]),
         ];
@@ -61,6 +83,26 @@ Exit codes: 0 kvtest run works, 254 something that it needs is missing, 255 kvte
         process.exitCode = healthy ? EXIT.valid : EXIT.usage;
       },
     );
+}
+
+const hasOwnDefinition = async (): Promise<boolean> =>
+  /[./]/.test((await findProjectDatabase())?.options.get("db")?.[0] ?? "");
+
+async function tryDefinition(file: string, flags: RunFlags, isJson: boolean): Promise<void> {
+  const source = await requireSource(file);
+  const locate = source.database !== null && "locate" in source.database ? source.database.locate : undefined;
+  const given = Object.fromEntries(Object.entries(flags).filter(([name]) => name in DEFINITION_OPTIONS));
+  const facts = await startTrial(source, given, async ({ cluster, preflight }, definition) => {
+    const started = `${cluster.nodes.map(({ name }) => name).join(", ")} are ready`;
+    const { http } = definition;
+    if (http === undefined) return [started, "the client is not tried out: the preflight is for the templates in http"];
+    const result = await preflight({ ...definition, http });
+    if (result.mistake !== null) throw new DefinitionError(definition.name, result.mistake, locate);
+    return [started, ...describePreflight(result)];
+  });
+  const end = `No mistake found in ${file}. kvtest doctor --db ${REFERENCE_DB} checks this machine.`;
+  const text = isJson ? JSON.stringify({ format: 1, healthy: true, facts }) : `${facts.join("\n")}\n\n${end}`;
+  process.stdout.write(`${text}\n`);
 }
 
 /** `only`: the name of one of them; null: all. */

@@ -4,7 +4,13 @@ import type { Json } from "../../checker/history/event.js";
 import type { Invocation } from "../workload/generator.js";
 import { isReadOnlyTxn, type TxnMapping, type TxnStep } from "../workload/txn.js";
 import type { Client, Completion } from "./client.js";
-import { type CustomOperation, type DatabaseClient, DefiniteError } from "./database-client.js";
+import {
+  type CustomOperation,
+  type DatabaseClient,
+  DefiniteError,
+  type Exchange,
+  type OperationOptions,
+} from "./database-client.js";
 import { hideSecrets } from "./secrets.js";
 import { isNestedTooDeeply, NESTING_MAX } from "./nesting.js";
 import { runForeignCode } from "./foreign-code.js";
@@ -25,6 +31,8 @@ export interface AdapterClientOptions {
   readonly keyPrefix?: string;
   /** Called for an exception that the client library threw in a callback of its own. The client is then replaced. */
   readonly onUncaught: (message: string) => void;
+  /** Called after each HTTP request. `operation`: the index of its invocation in the history, if it has one. */
+  readonly onExchange?: (operation: number | undefined, exchange: Exchange) => void;
 }
 
 /** Nodes that are down or refuse operations answer at once. Their clients would take most operations from the others. */
@@ -65,10 +73,11 @@ export class AdapterClient implements Client {
     return opened;
   }
 
-  async invoke(op: Invocation): Promise<Completion> {
-    const { home, timeoutMs, mapping = null, keyPrefix = "" } = this.#options;
+  async invoke(op: Invocation, operation?: number): Promise<Completion> {
+    const { home, timeoutMs, mapping = null, keyPrefix = "", onExchange } = this.#options;
     const steps = mapping === null || op.f === "dump" ? null : mapping.steps(op.f, op.value);
     const abort = new AbortController();
+    const options = { signal: abort.signal, ...(onExchange && { onExchange: onExchange.bind(null, operation) }) };
     let timer: NodeJS.Timeout | null = null;
     try {
       const { client, onError } = await this.connect();
@@ -81,7 +90,7 @@ export class AdapterClient implements Client {
       });
       const done = runForeignCode(onError, () =>
         steps === null
-          ? perform(client, op, keyPrefix, abort.signal)
+          ? perform(client, op, keyPrefix, options)
           : transact(client, steps, keyPrefix, abort.signal).then(
               (results) => mapping?.result(op.f, op.value, results) ?? null,
             ),
@@ -179,26 +188,31 @@ function requireJson(value: Json | undefined): Json {
   return value;
 }
 
-async function perform(client: DatabaseClient, op: Invocation, keyPrefix: string, signal: AbortSignal): Promise<Json> {
+async function perform(
+  client: DatabaseClient,
+  op: Invocation,
+  keyPrefix: string,
+  options: OperationOptions,
+): Promise<Json> {
   const key = keyPrefix + (op.key ?? "");
   switch (op.f) {
     case "read":
       if (client.read === undefined) throw new DefiniteError("unsupported", "the database client has no read");
-      return requireJson(await client.read(key, { signal }));
+      return requireJson(await client.read(key, options));
     case "write":
       if (client.write === undefined) throw new DefiniteError("unsupported", "the database client has no write");
-      await client.write(key, op.value, { signal });
+      await client.write(key, op.value, options);
       return op.value;
     case "cas": {
       if (!isPair(op.value)) throw new DefiniteError("bad-request", "invalid value for cas (expected [from, to])");
       if (client.cas === undefined) throw new DefiniteError("unsupported", "the database has no compare-and-set");
       const [from, to] = op.value;
-      await client.cas(key, from, to, { signal });
+      await client.cas(key, from, to, options);
       return op.value;
     }
     case "dump": {
       if (client.dump === undefined) throw new DefiniteError("unsupported", "the database client has no dump");
-      const state = await client.dump({ signal, prefix: keyPrefix });
+      const state = await client.dump({ ...options, prefix: keyPrefix });
       // The format allows several concurrent values per key; an external database has one.
       return Object.fromEntries(
         Object.entries(state)
@@ -209,7 +223,7 @@ async function perform(client: DatabaseClient, op: Invocation, keyPrefix: string
     default: {
       const method = (client as { readonly [f: string]: CustomOperation | undefined })[op.f];
       if (typeof method !== "function") throw new DefiniteError("unsupported", `the database client has no ${op.f}`);
-      const context = { key: op.key === null ? null : key, process: op.process, signal };
+      const context = { key: op.key === null ? null : key, process: op.process, ...options };
       return (await method.call(client, op.value, context)) ?? null;
     }
   }

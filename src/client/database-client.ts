@@ -11,6 +11,28 @@ export const OWN_PREFIX = "kvtest";
 export interface OperationOptions {
   /** Aborted when the client's timeout expires. The operation is then indefinite. */
   readonly signal: AbortSignal;
+  /** HTTP clients call it after each request. */
+  readonly onExchange?: (exchange: Exchange) => void;
+}
+
+export interface HttpReply {
+  readonly status: number;
+  readonly text: string;
+}
+
+/** An HTTP request to a node, and its reply. */
+export interface Exchange {
+  readonly node: string;
+  readonly request: {
+    readonly method: string;
+    readonly path: string;
+    readonly headers: { readonly [name: string]: string };
+    readonly body: string;
+  };
+  /** Null: none came, for the reason in `error`. */
+  readonly reply: HttpReply | null;
+  readonly error?: string;
+  readonly tookMs: number;
 }
 
 /**

@@ -7,7 +7,8 @@ import type { Address, Endpoint } from "../core/endpoint.js";
 import type { NetworkKind } from "./network.js";
 import type { LaunchTemplate, NodeDefinition } from "./nodes.js";
 import { type ClientWith, type DatabaseClient, fillTemplate } from "./database-client.js";
-import { createHttpClient, type HttpTemplate } from "./http-template.js";
+import { createHttpClient, type FindEndpoint } from "./http-client.js";
+import type { HttpTemplate } from "./http-template.js";
 import type { RequiredProgram } from "./installed-program.js";
 import type { Probe } from "./probe.js";
 import { type ClientProgram, createProgramClient } from "./program-client.js";
@@ -166,6 +167,13 @@ export interface DatabaseDefinition<F extends string = never> {
    */
   readonly clientNodes?: readonly string[] | "leader";
   /**
+   * The nodes that get the writes of all clients. "leader": those that accept writes at the time. Default: as the preflight
+   * finds, or else each client's own node.
+   */
+  readonly writeNodes?: readonly string[] | "leader";
+  /** false: the requests of `http` are not tried out before a run. */
+  readonly preflight?: boolean;
+  /**
    * A node that exits by itself fails the run, unless the exit has one of these `codes` and a text like `log` in the last
    * lines of its output, for example because the node fences itself. It is started again after the faults.
    */
@@ -249,10 +257,11 @@ export function createDatabaseClient(
   { name, client, http }: DatabaseDefinition,
   at: Endpoint,
   cwd: string,
+  findEndpoint?: FindEndpoint,
 ): DatabaseClient {
   if (typeof client === "function") return client(at);
   if (client !== undefined) return createProgramClient({ cwd, ...client }, at);
-  if (http !== undefined) return createHttpClient(http, at);
+  if (http !== undefined) return createHttpClient(http, at, findEndpoint);
   throw new Error(`invalid database ${name}: expected client or http`);
 }
 

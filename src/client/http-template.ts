@@ -1,33 +1,41 @@
-/** A client for HTTP stores, built from request templates. */
+/** Request templates of HTTP stores: how an operation becomes a request, and what a reply means. */
 
-import { Agent, request } from "node:http";
-import { type Json, parseJson } from "../../checker/base/json.js";
-import type { Address, Endpoint } from "../core/endpoint.js";
-import { type OperationOptions, type DatabaseClient, fillTemplate, DefiniteError } from "./database-client.js";
-import { errorMessage } from "../../checker/base/text.js";
+import { isArray, isObject, type Json, parseJson } from "../../checker/base/json.js";
+import { type Exchange, fillTemplate, type HttpReply } from "./database-client.js";
+import { isNestedTooDeeply, NESTING_MAX } from "./nesting.js";
+import { hideSecrets } from "./secrets.js";
 
 /**
- * Template of a request. `path` may contain {key}, which is URL-encoded. `body` may contain {key} {value} {from} {to},
- * which are written as JSON.
+ * A kind of reply: a status; a text that the body contains; or an object whose entries must all hold: `status`, `text`, and JSON
+ * pointers with their values, such as { "/found": false }. null also matches a missing member. Texts may contain {key}.
+ */
+export type ReplyPattern = number | string | { readonly [field: string]: string | number | boolean | null };
+
+/**
+ * Template of a request. `path`, `headers` and `body` may contain {key} {value} {from} {to}. In a JSON body, a placeholder in
+ * quotes becomes a string ("5") and one without stays JSON (5). Reads accept both.
  *
- * Status 200 to 299 means success. The statuses in `absent` mean null, those in `mismatch` and `notDone` a definite
- * failure. Any other status leaves a write indefinite.
+ * A write that is not `ok` is indefinite, unless its reply is listed in `mismatch` or `notDone`.
  */
 export interface HttpRequest {
   /** Default: GET for read and dump, PUT for write, POST for cas. */
   readonly method?: string;
+  /** With the query, such as /get?key={key}. */
   readonly path: string;
+  /** The content type defaults to JSON, a form or plain text, as the body looks. */
   readonly headers?: { readonly [name: string]: string };
-  /** Default: {value} for write, {"from":{from},"to":{to}} for cas. */
+  /** Default: {value} for a write that has it nowhere else, {"from":{from},"to":{to}} for cas. */
   readonly body?: string;
-  /** JSON pointer to the value in the response, such as /node/value. Default: the whole response. */
+  /** Where the reply has the value: a JSON pointer such as /node/value or /{key}, or a text such as "OK {value}". Default: all of it. */
   readonly value?: string;
-  /** Statuses that mean that the key does not exist. Default 404. */
-  readonly absent?: readonly number[];
-  /** Statuses that mean that the current value is not `from`. Default 409 and 412. */
-  readonly mismatch?: readonly number[];
-  /** Statuses that guarantee that the request had no effect. Default: none. */
-  readonly notDone?: readonly number[];
+  /** Replies with status 2xx that mean success. Default: all but those like { success: false } or { error: "..." }. */
+  readonly ok?: readonly ReplyPattern[];
+  /** Replies that mean that the key does not exist. Default: 404 and { found: false }. The values null and "" always do. */
+  readonly absent?: readonly ReplyPattern[];
+  /** Replies that mean that the current value is not `from`. Default: 409 and 412. */
+  readonly mismatch?: readonly ReplyPattern[];
+  /** Replies that guarantee that the request had no effect, on any node, and never will. Default: none. */
+  readonly notDone?: readonly ReplyPattern[];
 }
 
 export interface HttpTemplate {
@@ -40,151 +48,171 @@ export interface HttpTemplate {
   readonly greet?: string;
 }
 
-const ABSENT = [404] as const;
-const MISMATCH = [409, 412] as const;
-const RESPONSE_BYTES_MAX = 64 * 2 ** 20;
+export type HttpOperation = "read" | "write" | "cas" | "dump";
 
-interface HttpResponse {
-  readonly status: number;
-  readonly text: string;
+/** What the placeholders of a request stand for. */
+export type Operands = { readonly key?: string; readonly value?: Json; readonly from?: Json; readonly to?: Json };
+
+export const PLACEHOLDER = /\{(\w+)\}/g;
+const FORM = "application/x-www-form-urlencoded";
+
+/** The request with its default method and body. */
+export function addDefaults(f: HttpOperation, spec: HttpRequest): HttpRequest & { readonly method: string } {
+  const outside = JSON.stringify([spec.path, spec.headers]);
+  if (f === "write") return { method: "PUT", ...(!outside.includes("{value}") && { body: "{value}" }), ...spec };
+  if (f === "cas")
+    return { method: "POST", ...(!outside.includes("{to}") && { body: '{"from":{from},"to":{to}}' }), ...spec };
+  return { method: "GET", ...spec };
 }
 
-export function createHttpClient(
-  template: HttpTemplate,
-  at: Omit<Endpoint, "name">,
-): DatabaseClient & Required<Pick<DatabaseClient, "read" | "write">> {
-  // One connection per client, so that clients fail independently.
-  const agent = new Agent({ keepAlive: true, maxSockets: 1 });
-  agent.createConnection = () => at.connect();
-  let greeted = template.greet === undefined;
-  const send = async (
-    spec: HttpRequest,
-    values: { readonly [name: string]: string },
-    options: OperationOptions,
-  ): Promise<HttpResponse> => {
-    if (!greeted) await greet(template.greet ?? "/", options);
-    try {
-      return await sendRequest(at, agent, spec, values, options);
-    } catch (error) {
-      greeted = template.greet === undefined;
-      const refused = error instanceof Error && "code" in error && error.code === "ECONNREFUSED";
-      throw refused ? new DefiniteError("unreachable", errorMessage(error)) : error;
-    }
-  };
-  const greet = async (path: string, options: OperationOptions): Promise<void> => {
-    try {
-      await sendRequest(at, agent, { path }, {}, options);
-      greeted = true;
-    } catch (error) {
-      throw new DefiniteError("unreachable", errorMessage(error));
-    }
-  };
-  const { read, write, cas, dump } = template;
+export function buildRequest(spec: HttpRequest, operands: Operands): Exchange["request"] {
+  const fill = (text: string, encode: (text: string) => string): string =>
+    fillTemplate(text, Object.fromEntries(Object.entries(operands).map(([name, one]) => [name, encode(toText(one))])));
+  const headers = Object.fromEntries(
+    Object.entries(spec.headers ?? {}).map(([name, value]) => [name.toLowerCase(), fill(value, String)]),
+  );
+  const request = { method: spec.method?.toUpperCase() ?? "GET", path: fill(spec.path, encodeURIComponent), headers };
+  const { body = "" } = spec;
+  if (body === "") return { ...request, body };
+  const isJson = isJsonTemplate(body);
+  const type =
+    headers["content-type"] ?? (isJson ? "application/json" : /^[\w{}.-]+=/.test(body) ? FORM : "text/plain");
   return {
-    async read(key, options) {
-      const response = await send(read, { key: encodeURIComponent(key) }, options);
-      return (read.absent ?? ABSENT).includes(response.status) ? null : readValue(read, requireSuccess(read, response));
-    },
-    async write(key, value, options) {
-      const values = { key: encodeURIComponent(key), value: JSON.stringify(value) };
-      requireSuccess(write, await send({ method: "PUT", body: "{value}", ...write }, values, options));
-    },
-    ...(cas === undefined
-      ? {}
-      : {
-          async cas(key: string, from: Json, to: Json, options: OperationOptions) {
-            const values = { key: encodeURIComponent(key), from: JSON.stringify(from), to: JSON.stringify(to) };
-            const body = '{"from":{from},"to":{to}}';
-            const response = await send({ method: "POST", body, ...cas }, values, options);
-            const mismatch = (cas.mismatch ?? MISMATCH).includes(response.status);
-            if (mismatch) throw new DefiniteError("mismatch", `HTTP ${response.status}`);
-            requireSuccess(cas, response);
-          },
-        }),
-    ...(dump === undefined
-      ? {}
-      : {
-          async dump(options: OperationOptions) {
-            const state = readValue(dump, requireSuccess(dump, await send(dump, {}, options)));
-            if (state === null || typeof state !== "object" || Array.isArray(state)) {
-              throw new Error(
-                `invalid dump response: ${JSON.stringify(state).slice(0, 80)} (expected an object, key -> value)`,
-              );
-            }
-            return state as { readonly [key: string]: Json };
-          },
-        }),
-    close: () => agent.destroy(),
+    ...request,
+    headers: { ...headers, "content-type": type },
+    body: isJson ? fillJson(body, operands) : fill(body, type.startsWith(FORM) ? encodeURIComponent : String),
   };
 }
 
-/** Sends one request on a new connection and returns the value in the response. */
-export async function requestJson(spec: HttpRequest, at: Address, options: OperationOptions): Promise<Json> {
-  const agent = new Agent();
-  try {
-    return readValue(spec, requireSuccess(spec, await sendRequest(at, agent, spec, {}, options)));
-  } finally {
-    agent.destroy();
-  }
+const toText = (value: Json): string =>
+  typeof value === "string" ? value : value === null ? "" : JSON.stringify(value);
+
+export const isJsonTemplate = (body: string): boolean =>
+  parseJson(fillJson(body, { key: "", value: 0, from: 0, to: 0 })) !== undefined;
+
+function fillJson(body: string, operands: { readonly [name: string]: Json }): string {
+  const encodeAll = (encode: (value: Json) => string) =>
+    Object.fromEntries(Object.entries(operands).map(([name, value]) => [name, encode(value)]));
+  const inString = encodeAll((value) => JSON.stringify(toText(value)).slice(1, -1));
+  const bare = encodeAll((value) => JSON.stringify(value));
+  return body.replace(/"(?:[^"\\]|\\.)*"|\{\w+\}/g, (part) => fillTemplate(part, part[0] === '"' ? inString : bare));
 }
 
-function sendRequest(
-  at: Address,
-  agent: Agent,
-  spec: HttpRequest,
-  values: { readonly [name: string]: string },
-  { signal }: OperationOptions,
-): Promise<HttpResponse> {
-  return new Promise((resolve, reject) => {
-    // `values.key` is URL-encoded for the path; in a body the key is JSON.
-    const key = JSON.stringify(decodeURIComponent(values["key"] ?? ""));
-    const body = spec.body === undefined ? "" : fillTemplate(spec.body, { ...values, key });
-    const sent = request(
-      {
-        host: at.host,
-        port: at.port,
-        agent,
-        signal,
-        method: spec.method ?? "GET",
-        path: fillTemplate(spec.path, values),
-        headers: {
-          ...(body === "" ? {} : { "content-type": "application/json", "content-length": Buffer.byteLength(body) }),
-          ...spec.headers,
-        },
-      },
-      (response) => {
-        let text = "";
-        response.setEncoding("utf8");
-        response.on("data", (chunk: string) => {
-          text += chunk;
-          if (text.length > RESPONSE_BYTES_MAX)
-            sent.destroy(new Error(`response too large (at most ${RESPONSE_BYTES_MAX} bytes)`));
-        });
-        response.on("end", () => resolve({ status: response.statusCode ?? 0, text }));
-        response.on("error", reject);
-      },
-    );
-    sent.on("error", reject);
-    sent.end(body);
+/** A reply with its parsed body, which is undefined if it is not JSON. */
+export interface ParsedReply extends HttpReply {
+  readonly json: Json | undefined;
+}
+
+export function parseReply(reply: HttpReply): ParsedReply {
+  // The result of JSON.parse.
+  const json = parseJson(reply.text) as Json | undefined;
+  if (json !== undefined && isNestedTooDeeply(json))
+    throw new Error(`the reply is nested more than ${NESTING_MAX} levels deep`);
+  return { ...reply, json };
+}
+
+export const isSuccess = (status: number): boolean => status >= 200 && status < 300;
+
+/** RFC 6901, with {key} in any segment. Undefined: there is no such member. */
+function followPointer(json: Json | undefined, pointer: string, key: string): Json | undefined {
+  let found = json;
+  for (const segment of pointer.split("/").slice(1)) {
+    const name = fillTemplate(segment.replaceAll("~1", "/").replaceAll("~0", "~"), { key });
+    found = isArray(found)
+      ? found[Number(name)]
+      : isObject(found) && Object.hasOwn(found, name)
+        ? found[name]
+        : undefined;
+  }
+  return found;
+}
+
+export function matches(patterns: readonly ReplyPattern[], reply: ParsedReply, key: string): boolean {
+  return patterns.some((pattern) =>
+    Object.entries(expandPattern(pattern)).every(([field, given]) => {
+      const wanted = typeof given === "string" ? fillTemplate(given, { key }) : given;
+      if (field === "status") return reply.status === wanted;
+      if (field === "text") return reply.text.includes(String(wanted));
+      return reply.json !== undefined && (followPointer(reply.json, field, key) ?? null) === wanted;
+    }),
+  );
+}
+
+const expandPattern = (pattern: ReplyPattern): Exclude<ReplyPattern, number | string> =>
+  typeof pattern === "number" ? { status: pattern } : typeof pattern === "string" ? { text: pattern } : pattern;
+
+export function isOk({ ok }: HttpRequest, reply: ParsedReply, key: string): boolean {
+  if (!isSuccess(reply.status)) return false;
+  return ok === undefined ? !reportsError(reply) : matches(ok, reply, key);
+}
+
+/** Taking such a reply for a success would accuse the store of losing a write that it never acknowledged. */
+function reportsError({ json, text }: ParsedReply): boolean {
+  const failure = /^\W*(?:[a-z]+[_ -])?(?:err(?:or)?|fail(?:ed|ure)?|timeout|partial)(?![a-z])/i;
+  if (json === undefined) return failure.test(text);
+  if (!isObject(json)) return false;
+  return Object.entries(json).some(([name, value]) => {
+    if (/^(?:ok|success)$/i.test(name)) return value === false;
+    if (/^err(?:or)?$/i.test(name)) return Boolean(value);
+    return /^status$/i.test(name) && typeof value === "string" && failure.test(value);
   });
 }
 
-function requireSuccess({ notDone = [] }: HttpRequest, response: HttpResponse): HttpResponse {
-  if (response.status >= 200 && response.status < 300) return response;
-  const message = `HTTP ${response.status} ${response.text.slice(0, 80)}`.trimEnd();
-  if (notDone.includes(response.status)) throw new DefiniteError("bad-request", message);
-  throw new Error(message);
+const ABSENT: readonly ReplyPattern[] = [404, { "/found": false }, { "/exists": false }];
+
+function isAbsent(spec: HttpRequest, reply: ParsedReply, key: string): boolean {
+  const isError = !isSuccess(reply.status) && reply.status !== 404;
+  // An error says nothing about the key, even if it has no value or `found: false`.
+  const patterns = (spec.absent ?? ABSENT).filter((pattern) => {
+    const fields = expandPattern(pattern);
+    const isVague = spec.absent === undefined || Object.values(fields).includes(null);
+    return "status" in fields || !(isError || (isVague && hasOtherError(reply)));
+  });
+  return matches(patterns, reply, key);
 }
 
-function readValue({ value }: HttpRequest, { text }: HttpResponse): Json {
-  let found = parseJson(text);
-  if (found === undefined) throw new Error(`invalid response (expected JSON): ${text.slice(0, 80)}`);
-  for (const name of value?.split("/").slice(1) ?? []) {
-    found =
-      found !== null && typeof found === "object"
-        ? Object.entries(found).find(([key]) => key === name)?.[1]
-        : undefined;
-  }
-  // `found` comes from JSON.parse.
-  return found === undefined ? null : (found as Json);
+export const NOT_FOUND = /not.?found|not exist|no such|missing|unknown key|no value/i;
+
+const hasOtherError = (reply: ParsedReply): boolean => reportsError(reply) && !NOT_FOUND.test(reply.text);
+
+/** What the reply to a read or dump contains. missing: it is a success, but has nothing at the place of the value. */
+export type Reading = { readonly kind: "value"; readonly value: Json } | { readonly kind: "error" | "missing" };
+
+export function readReply(spec: HttpRequest, reply: ParsedReply, key: string): Reading {
+  if (isAbsent(spec, reply, key)) return { kind: "value", value: null };
+  if (!isOk(spec, reply, key)) return { kind: "error" };
+  const value = extractValue(spec.value, reply, key);
+  return value === undefined ? { kind: "missing" } : { kind: "value", value: value === "" ? null : value };
+}
+
+function extractValue(place: string | undefined, { json, text }: ParsedReply, key: string): Json | undefined {
+  if (text.trim() === "" || json === null) return null;
+  if (place === undefined) return json;
+  if (place.startsWith("/"))
+    // An object of keys and values lacks the keys that do not exist.
+    return place.endsWith("/{key}") && isObject(followPointer(json, place.slice(0, -"/{key}".length), key))
+      ? (followPointer(json, place, key) ?? null)
+      : followPointer(json, place, key);
+  const [before = "", after = ""] = fillTemplate(place, { key }).split("{value}");
+  const line = text.trim();
+  const fits = line.startsWith(before) && line.endsWith(after);
+  return fits ? line.slice(before.length, line.length - after.length) : undefined;
+}
+
+/** The value that a store of strings returns as its JSON text: 5 for "5". */
+export const decodeValue = (value: Json): Json =>
+  // The result of JSON.parse.
+  typeof value === "string" ? ((parseJson(value) as Json | undefined) ?? value) : value;
+
+const SHOWN_LENGTH = 300;
+
+export function shorten(text: string, length = SHOWN_LENGTH): string {
+  const line = hideSecrets(text.slice(0, 2 * length).replaceAll(/[\s\p{Cc}]+/gu, " ")).trim();
+  return line.length > length ? `${line.slice(0, length)}...` : line;
+}
+
+/** Two lines, the request and the reply, shortened and without headers, which may have secrets. */
+export function formatExchange({ node, request, reply, error }: Exchange): readonly [string, string] {
+  const answer = reply === null ? `no reply: ${error}` : `${reply.status} ${shorten(reply.text)}`;
+  return [`${node} < ${shorten(`${request.method} ${request.path} ${request.body}`)}`, `${node} > ${answer}`.trimEnd()];
 }

@@ -2,7 +2,8 @@
 
 import type { Json } from "../../checker/history/event.js";
 import type { Address } from "../core/endpoint.js";
-import { requestJson, type HttpRequest } from "./http-template.js";
+import { requestJson } from "./http-client.js";
+import type { HttpRequest } from "./http-template.js";
 
 /**
  * A GET whose response is the number, or contains it at the JSON pointer `value` (such as /clock/ms); or a function. Clocks

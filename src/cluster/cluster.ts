@@ -123,7 +123,7 @@ export class Cluster implements TestCluster {
     }).catch((error: unknown) => {
       if (error instanceof NodeStartError && options.network === "namespaces" && database.network === undefined)
         error.message +=
-          " (every node has a private network; --network links is for nodes that need that of this machine)";
+          "\n  every node has a private network; --network links is for nodes that need that of this machine";
       throw error;
     });
   }

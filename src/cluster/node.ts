@@ -8,6 +8,7 @@ import { hideSecrets } from "../client/secrets.js";
 import { findMissingDependency } from "../client/container.js";
 import type { NodeSpec } from "../client/database.js";
 import type { ReadyLine } from "./local-host.js";
+import { formatLastOutput, formatListeners } from "./explain-not-ready.js";
 import type { NodeHardware } from "./node-hardware.js";
 import type { ExitStatus, NodePlacement, NodeRunner } from "./local-host.js";
 import type { NodeProgram } from "./node-program.js";
@@ -249,8 +250,12 @@ export class ClusterNode {
     const { logFile, program } = this.#options;
     const over = new AbortController();
     const failure = (why: string) => {
-      const line = readLogEnd(logFile, this.#logFrom).find((text) => ERROR_LINE.test(text));
-      return new NodeStartError(`${this.name} ${why}; its log: ${logFile}${line === undefined ? "" : `: ${line}`}`);
+      const log = readLogEnd(logFile, this.#logFrom);
+      const line = log.find((text) => ERROR_LINE.test(text));
+      const more = log.length === 1 && line !== undefined ? "" : formatLastOutput(log);
+      return new NodeStartError(
+        `${this.name} ${why}; its log: ${logFile}${line === undefined ? "" : `: ${line}`}${more}`,
+      );
     };
     const timeout = new Promise<never>((_, reject) => {
       const late = setTimeout(() => {
@@ -272,6 +277,10 @@ export class ClusterNode {
       if (this.definition.role === "task") return await Promise.race([timeout, ended]);
       return await Promise.race([readyLine ?? this.#pollUntilReady(pid, over.signal), timeout, ended]);
     } catch (error) {
+      over.abort();
+      // The sockets of a remote host cannot be seen from here.
+      if (error instanceof NodeStartError && this.#pid !== null && readyLine === null && existsSync(logFile))
+        error.message += await formatListeners(this.processes, this.#options.spec).catch(() => "");
       await this.kill();
       throw error;
     } finally {

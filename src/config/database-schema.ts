@@ -11,17 +11,44 @@ import { WORKLOAD_NAMES } from "../workload/workload.js";
 import { NODES_MAX, type ParseResult } from "./flags.js";
 
 const code = z.custom<(...args: never) => unknown>((value) => typeof value === "function", "expected a function");
-const statuses = z.array(z.int().min(100).max(599)).exactOptional();
+const status = z.int().min(100).max(599);
+const replies = z
+  .array(
+    z.union(
+      [
+        status,
+        z.string().min(1),
+        z
+          .record(z.string().regex(/^(?:status$|text$|\/)/), z.union([z.string(), z.number(), z.boolean(), z.null()]))
+          .refine((fields) => Object.keys(fields).length > 0 && status.optional().safeParse(fields["status"]).success),
+      ],
+      "expected a status, a text, or an object with status, text and JSON pointers, such as { /found: false }",
+    ),
+    "expected a list of replies, such as [404] or [{ /found: false }]",
+  )
+  .exactOptional();
 const request = z.strictObject({
-  method: z.string().exactOptional(),
-  path: z.string().startsWith("/", 'expected a path that begins with "/"'),
-  headers: z.record(z.string(), z.string()).exactOptional(),
-  body: z.string().exactOptional(),
-  value: z.string().startsWith("/", 'expected a JSON pointer such as "/value"').exactOptional(),
-  absent: statuses,
-  mismatch: statuses,
-  notDone: statuses,
+  method: z
+    .string()
+    .regex(/^[a-z]+$/i, "expected a method such as PUT")
+    .exactOptional(),
+  path: z.string().regex(/^\/[!-~]*$/, 'expected a path that begins with "/" and has no spaces, such as "/kv/{key}"'),
+  headers: z
+    .record(z.string().regex(/^[\w-]+$/), z.union([z.string().regex(/^[ -~]*$/), z.number()]).transform(String))
+    .exactOptional(),
+  body: z.string(`expected a text in quotes, such as '{"value":"{value}"}'`).exactOptional(),
+  value: z
+    .string()
+    .regex(/^\/|\{value\}/, 'expected a JSON pointer such as "/value", or a text such as "OK {value}"')
+    .exactOptional(),
+  ok: replies,
+  absent: replies,
+  mismatch: replies,
+  notDone: replies,
 });
+const someNodes = z
+  .union([z.array(z.string()).min(1), z.literal("leader")], 'expected names of nodes, or "leader"')
+  .exactOptional();
 const reading = z.union(
   [
     z.strictObject({
@@ -171,9 +198,9 @@ export const databaseDefinition = z
       .exactOptional(),
     leader: z.union([z.string(), code], "expected the name of a node, or a function").exactOptional(),
     membership: z.strictObject({ list: code, remove: code, add: code }).exactOptional(),
-    clientNodes: z
-      .union([z.array(z.string()).min(1), z.literal("leader")], 'expected names of nodes, or "leader"')
-      .exactOptional(),
+    clientNodes: someNodes,
+    writeNodes: someNodes,
+    preflight: z.boolean().exactOptional(),
     mayExit: z
       .strictObject({
         codes: z.array(z.int().min(0).max(255)).min(1).exactOptional(),

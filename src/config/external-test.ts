@@ -27,10 +27,12 @@ export interface DatabaseSource {
   readonly isBuiltIn: boolean;
   /** The directory of the file, where its nodes start. Absent: it has no file of its own. */
   readonly cwd?: string;
+  /** The file and line of a field of the definition, such as "db.yaml:4". Absent: it has no file. */
+  readonly locate?: (field: readonly string[]) => string;
 }
 
 /** A configured database. */
-export interface ChosenDatabase extends Pick<DatabaseSource, "isBuiltIn" | "cwd"> {
+export interface ChosenDatabase extends Pick<DatabaseSource, "isBuiltIn" | "cwd" | "locate"> {
   readonly definition: DatabaseDefinition;
   /** The value of each setting; null: the database has no settings. */
   readonly settings: { readonly [name: string]: string } | null;
@@ -43,7 +45,7 @@ export type DatabaseFlags = Pick<
 >;
 
 export function configureDatabase(
-  { database, isBuiltIn, cwd }: DatabaseSource,
+  { database, isBuiltIn, cwd, locate }: DatabaseSource,
   { set = [], isolation, dbBin: bin, dbImage: image, ...flags }: DatabaseFlags,
 ): ParseResult<ChosenDatabase> {
   const texts = [
@@ -75,6 +77,7 @@ export function configureDatabase(
       definition: bin === undefined ? definition : { ...definition, bin },
       isBuiltIn,
       cwd,
+      locate,
       settings: isConfigurable ? settings.value : recorded.length === 0 ? null : Object.fromEntries(recorded),
     },
   };
@@ -237,12 +240,12 @@ function parseExternalRunFlags(flags: RunFlags, database: ChosenDatabase, freshS
   if (unsupported !== null) problems.push(unsupported);
   if (config.claims.includes("converges") && flags.claim !== undefined && !canReadState(definition, config.workload))
     problems.push(`converges requires the state of each node, but the client of ${definition.name} has no dump`);
-  const unknownNodes =
-    definition.clientNodes === "leader"
-      ? []
-      : (definition.clientNodes ?? []).filter((node) => !config.nodes.includes(node));
-  if (unknownNodes.length > 0)
-    problems.push(invalidValue("clientNodes", unknownNodes.join(","), `expected some of ${config.nodes.join(", ")}`));
+  for (const field of ["clientNodes", "writeNodes"] as const) {
+    const named = definition[field] ?? [];
+    const unknown = named === "leader" ? [] : named.filter((node) => !config.nodes.includes(node));
+    if (unknown.length > 0)
+      problems.push(invalidValue(field, unknown.join(","), `expected some of ${config.nodes.join(", ")}`));
+  }
   const chosen = (flags.network ?? defaults["network"]) === undefined ? undefined : (config.network ?? "links");
   const required = needsNamespaces(definition, config.nodes) ? "namespaces" : definition.network;
   const network = attach !== undefined ? "direct" : flags.hosts !== undefined ? "hosts" : (required ?? chosen);

@@ -43,7 +43,8 @@ const TIMEOUTS_MAX = 6;
 const REST_MS = 500;
 /** A write that every replica lacks is not on its way between them, so it is not waited for as long. */
 const LOST_AFTER_MS = 3000;
-const PROBE_PREFIX = "probe";
+/** Keys that begin with it are not part of the state of a replica. */
+export const PROBE_PREFIX = "probe";
 
 /** Key -> its values; several if they are concurrent. */
 type State = ReadonlyMap<string, readonly Json[]>;

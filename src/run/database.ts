@@ -1,6 +1,7 @@
 /** What a run needs from the database that it tests. The reference store, definitions and Maelstrom nodes all implement this. */
 
 import type { Checker } from "../../checker/judge.js";
+import type { NodeExit } from "../../checker/run/run-record.js";
 import type { CustomFault, Fault, UndoJournal } from "../../nemesis/index.js";
 import type { Client } from "../client/client.js";
 import type { DatabaseDefinition } from "../client/database.js";
@@ -44,11 +45,17 @@ export interface StartContext {
   readonly hosts?: readonly RemoteHost[];
   readonly recordMessages: boolean;
   readonly observer: RunObserver;
+  /** When aborted, `start` skips the checks that remain. */
+  readonly signal?: AbortSignal;
+  /** For callers that run the preflight of a definition themselves. */
+  readonly skipsPreflight?: boolean;
 }
 
 export interface StartedDatabase {
   readonly cluster: TestCluster;
   readonly clients: ClusterClients;
+  /** Nodes that have exited since they were ready. They belong into the history. */
+  readonly exits?: readonly NodeExit[];
 }
 
 /** How clients use a cluster. */
@@ -59,6 +66,10 @@ export interface ClusterClients {
   readonly serving: "each" | "leader" | "routed";
   /** `mapping`: maps operations to transactions; null: the client executes them as they are. */
   readonly open: (home: string, mapping: TxnMapping | null) => Client;
+  /** Like `open`, but the client sends everything to this node. Default: `open` does. */
+  readonly openDirect?: ClusterClients["open"];
+  /** Nodes whose answers to reads mean nothing, unless they are among the homes. Default: none. */
+  readonly unreadable?: readonly string[];
   readonly hasCas: boolean;
   /** How the state of a replica is read. keys: by reading every register. none: it cannot be. */
   readonly state: "dump" | "keys" | "none";

@@ -1,7 +1,7 @@
 /** The phases of a run: clients under faults, recovery, and the evidence that the database still works and lost nothing. */
 
 import { errorMessage } from "../../checker/base/text.js";
-import type { Load } from "../../checker/run/run-record.js";
+import type { Load, NodeExit } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
 import { poll, type UndoJournal } from "../../nemesis/index.js";
 import type { Client } from "../client/client.js";
@@ -32,6 +32,8 @@ export interface RunContext {
   readonly cluster: TestCluster;
   readonly journal: UndoJournal;
   readonly clients: ClusterClients;
+  /** Those before the run. */
+  readonly exits?: readonly NodeExit[];
   readonly code: TestCode;
   readonly history: HistoryWriter;
   readonly signal: AbortSignal;
@@ -62,10 +64,12 @@ export async function runPhases(context: RunContext): Promise<void> {
   const tracker = new RunTracker(workload, plan);
   history.listen((event) => tracker.add(event));
   history.record("start", plan);
-  const stopWatching = cluster.watchExits?.((exit) => {
+  const recordExit = (exit: NodeExit): void => {
     history.record("exit", exit);
     tracker.hasCrash ||= exit.allowed === null && exit.state === "running";
-  });
+  };
+  for (const exit of context.exits ?? []) recordExit(exit);
+  const stopWatching = cluster.watchExits?.(recordExit);
   const threads = new ClientThreads(concurrency, (thread) =>
     clients.open(homeOfThread(homes, thread), workload.mapping),
   );
@@ -157,9 +161,10 @@ async function inspect(
     await runFinalReads({ ...phase, threads: readers }, reads).finally(() => readers.close());
   };
   const readOnce = (): Promise<void> => (finalReads ??= readAll());
-  const others =
-    config.convergesIfReadable === true ? config.nodes.filter((node) => !clients.homes.includes(node)) : [];
-  const addsClaim = (await Promise.all(others.map((node) => answersRead(clients.open(node, null))))).includes(true);
+  const { openDirect = clients.open, homes, unreadable = [] } = clients;
+  const readable = config.nodes.filter((node) => homes.includes(node) || !unreadable.includes(node));
+  const others = config.convergesIfReadable === true ? readable.filter((node) => !homes.includes(node)) : [];
+  const addsClaim = (await Promise.all(others.map((node) => answersRead(openDirect(node, null))))).includes(true);
   const isClaimed = addsClaim || config.claims.includes("converges");
   const hasDump = clients.state === "dump";
   const isReadable =
@@ -167,7 +172,7 @@ async function inspect(
       ? hasDump && isClaimed
       : hasDump || (clients.state === "keys" && isRegister(config.workload));
   if (!isReadable) return readOnce();
-  const nodes = hasDump || isClaimed ? config.nodes : clients.homes;
+  const nodes = hasDump ? config.nodes : isClaimed ? readable : homes;
   let probes = 0;
   const wait = (): ReturnType<typeof awaitReplicas> =>
     awaitReplicas({
@@ -175,7 +180,7 @@ async function inspect(
       nodes,
       replicas: clients.replicas,
       hasDump,
-      open: (node) => clients.open(node, null),
+      open: (node) => openDirect(node, null),
       writeProbe: (node, key) => writeProbe(clients.open(node, mapping && microOpMapping), key, mapping, --probes),
       repair: mapping === null ? readOnce : () => Promise.resolve(),
       firstProcess: findUnusedProcess(),

@@ -93,6 +93,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
       hosts,
       recordMessages,
       observer,
+      signal,
     });
     try {
       options.onCluster?.(started.cluster);
@@ -128,7 +129,7 @@ interface Recording extends StartedDatabase {
 
 /** Runs all phases and writes the history. Returns the messages that the links recorded. */
 async function record(
-  { dir, config, cluster, clients, journal }: Recording,
+  { dir, config, cluster, clients, exits, journal }: Recording,
   options: RunOptions,
 ): Promise<readonly RecordedMessage[]> {
   const { observer, signal, schedule, code } = options;
@@ -147,7 +148,7 @@ async function record(
   try {
     options.onCounters?.(history.counts);
     const control = { journal, signal, endMainPhase: endMainPhase.signal, observer };
-    const phases = runPhases({ config, schedule, cluster, clients, code, history, ...control });
+    const phases = runPhases({ config, schedule, cluster, clients, exits, code, history, ...control });
     await (cluster.drive?.(phases) ?? phases);
   } finally {
     history.close();

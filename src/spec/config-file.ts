@@ -35,6 +35,13 @@ export interface ReadSuccess {
   /** The line of a value, given its path in the data, or of the closest enclosing value; null: unknown. */
   readonly lineOf: (path: readonly (string | number)[]) => number | null;
 }
+
+/** Gives "file:line" for the fields of the value at this path. */
+export const locateIn =
+  (file: string, { lineOf }: ReadSuccess, path: readonly (string | number)[]) =>
+  (field: readonly string[]): string =>
+    [file, lineOf([...path, ...field]) ?? []].flat().join(":");
+
 interface ReadFailure {
   readonly problems: readonly string[];
 }

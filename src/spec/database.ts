@@ -16,7 +16,7 @@ import type { TestCode } from "../run/database.js";
 import { quoteArgument } from "../client/quote-argument.js";
 import { HIDDEN } from "../client/secrets.js";
 import { UsageError } from "../core/usage-error.js";
-import { findSuiteFile, readConfigFile } from "./config-file.js";
+import { findSuiteFile, locateIn, readConfigFile } from "./config-file.js";
 import {
   createCode,
   DATABASE_NAMES,
@@ -140,7 +140,7 @@ export async function findSource(name: string, cwd: string): Promise<ParseResult
   if (tested.database === undefined) return refuse(["defines no database"]);
   const source = isTest(tested.database)
     ? readTest(tested.database, dirname(file))
-    : readDatabase(tested.database, dirname(file));
+    : readDatabase(tested.database, dirname(file), locateIn(name, read, suite.success ? ["database"] : []));
   return source.ok ? source : refuse(source.problems);
 }
 
@@ -170,7 +170,7 @@ const toTexts = (value: unknown): readonly string[] =>
   isObject(value) ? Object.entries(value).map((pair) => pair.map(String).join("=")) : [value].flat().map(String);
 
 /** Options of a suite that belong to its database, and not to a test of it. */
-const DATABASE_OPTIONS = "db set isolation db-bin db-image endpoints node-command nodes network".split(" ");
+export const DATABASE_OPTIONS = "db set isolation db-bin db-image endpoints node-command nodes network".split(" ");
 
 /**
  * The database of the `kvtest.config.*` in the current directory, as options of `kvtest run` with their values. Null: there is

@@ -129,13 +129,15 @@ export function readTest(test: Test, cwd: string): ParseResult<TestSource> {
 }
 
 /** `given`: a name or a definition. */
-export function readDatabase(given: unknown, cwd: string): ParseResult<TestSource> {
+export function readDatabase(given: unknown, cwd: string, locate?: DatabaseSource["locate"]): ParseResult<TestSource> {
   if (typeof given === "string" || given === undefined) {
     const problem = invalidValue("database", String(given), `expected a definition, or one of ${DATABASE_NAMES}`);
     return findNamedSource(given ?? "", cwd) ?? { ok: false, problems: [problem] };
   }
   const parsed = parseDatabase(given);
-  return parsed.ok ? { ok: true, value: { database: { database: parsed.value, isBuiltIn: false, cwd } } } : parsed;
+  return parsed.ok
+    ? { ok: true, value: { database: { database: parsed.value, isBuiltIn: false, cwd, locate } } }
+    : parsed;
 }
 
 /** Applies the options that configure the database. */

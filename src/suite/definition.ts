@@ -90,6 +90,8 @@ export interface SuiteSources {
   readonly named: ReadonlyMap<string, ParseResult<TestSource>>;
   /** The directory of the suite. */
   readonly cwd: string;
+  /** The file and line of a field of the suite's database. */
+  readonly locate?: (field: readonly string[]) => string;
 }
 
 const scalar = z.union([z.string(), z.number(), z.boolean()]);
@@ -212,7 +214,7 @@ function chooseSource(
   suite: SuiteDefinition,
   test: TestDefinition,
   { db }: RunFlags,
-  { named, cwd }: SuiteSources,
+  { named, cwd, locate }: SuiteSources,
 ): ParseResult<TestSource> {
   if (test.test !== undefined) {
     const problems = ["a test has its own database, so it cannot be combined with database or db"];
@@ -221,7 +223,8 @@ function chooseSource(
       : { ok: false, problems };
   }
   const isNamed = db !== undefined && (test.database === undefined || test.run?.db !== undefined);
-  return (isNamed ? named.get(db) : undefined) ?? readDatabase(test.database ?? suite.database ?? REFERENCE_DB, cwd);
+  const own = test.database === undefined ? undefined : readDatabase(test.database, cwd);
+  return (isNamed ? named.get(db) : undefined) ?? own ?? readDatabase(suite.database ?? REFERENCE_DB, cwd, locate);
 }
 
 function readExpectations(

@@ -4,7 +4,7 @@ import { basename, dirname, extname, resolve } from "node:path";
 import type { TestSource } from "../spec/test.js";
 import type { ParseResult } from "../config/flags.js";
 import { parseSuite, type Suite, type SuiteProblem } from "./definition.js";
-import { findSuiteFile, readConfigFile, type ReadSuccess, SUITE_FILES } from "../spec/config-file.js";
+import { findSuiteFile, locateIn, readConfigFile, type ReadSuccess, SUITE_FILES } from "../spec/config-file.js";
 import { findSource, isTest } from "../spec/database.js";
 
 export interface LoadedSuite {
@@ -36,7 +36,7 @@ export async function loadSuite(given: string | undefined, seed: number): Promis
   for (const name of listNamedDatabases(read.data)) named.set(name, await findSource(name, cwd));
   // A file that exports one test is a suite too.
   const data = isTest(read.data) ? { tests: [{ name: basename(file, extname(file)), test: read.data }] } : read.data;
-  const parsed = parseSuite(data, seed, { named, cwd });
+  const parsed = parseSuite(data, seed, { named, cwd, locate: locateIn(file, read, ["database"]) });
   if (!parsed.ok)
     return { ok: false, what, problems: parsed.problems.map((problem) => formatProblem(problem, read.lineOf)) };
   return { ok: true, loaded: { file, cwd, suite: parsed.suite, lineOf: (test) => read.lineOf(["tests", test]) } };

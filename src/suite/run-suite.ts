@@ -2,6 +2,7 @@
 
 import type { RunVerdict } from "../../checker/judge.js";
 import { type Validity, worstValidity } from "../../checker/verdict.js";
+import { DefinitionError } from "../adapter/preflight.js";
 import type { FaultSchedule } from "../config/config.js";
 import type { SuiteTest } from "./definition.js";
 import { run, type RunOptions } from "../run/run.js";
@@ -133,6 +134,7 @@ async function runAttempt({ test, schedule, earlier }: AttemptInput, options: Ru
     const judged = decideOutcome(test, verdict);
     return { dir, seed, command, verdict: withoutLimits(verdict, test.test.limits), ...judged, tookMs: took() };
   } catch (error) {
+    if (error instanceof DefinitionError) throw error;
     // For example, the database did not start. That refutes no claim, and no policy accepts it. The remaining tests still run.
     const because = `the run failed: ${errorMessage(error)}`;
     return { dir: null, seed, command, verdict: "unknown", outcome: "unknown", because, tookMs: took() };

@@ -5,7 +5,8 @@ import type { Json } from "../../checker/history/event.js";
 import { AdapterClient } from "../../src/client/adapter-client.js";
 import { supportsOperation, type DatabaseClient, DefiniteError, type NodeSpec } from "../../src/client/database.js";
 import { resolveLaunchCommand } from "../../src/client/nodes.js";
-import { createHttpClient, type HttpTemplate } from "../../src/client/http-template.js";
+import { createHttpClient } from "../../src/client/http-client.js";
+import type { HttpTemplate } from "../../src/client/http-template.js";
 import { microOpMapping } from "../../src/workload/micro-ops.js";
 import type { Invocation } from "../../src/workload/generator.js";
 
@@ -189,7 +190,7 @@ describe("an HTTP template", () => {
     servers.push(server);
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     const address = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
-    return { ...address, connect: () => connect(address) };
+    return { name: "n1", ...address, connect: () => connect(address) };
   };
   const template: HttpTemplate = {
     read: { path: "/v2/{key}", value: "/node/value" },
@@ -252,7 +253,7 @@ describe("an HTTP template", () => {
       () => "<html>",
     );
     await expect(createHttpClient(template, address).read("k", options)).rejects.toThrow(
-      "invalid response (expected JSON): <html>",
+      "invalid reply (expected /node/value): HTTP 200 <html>",
     );
   });
 });

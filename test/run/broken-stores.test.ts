@@ -3,7 +3,7 @@
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { createProject, DEFECTS, runInProject, testDefect } from "./broken-stores.js";
+import { createProject, DEFECTS, listExitCodes, runInProject, testDefect } from "./broken-stores.js";
 
 describe.concurrent("with the suite of kvtest init", () => {
   test("the store without a defect passes", async () => {
@@ -13,7 +13,7 @@ describe.concurrent("with the suite of kvtest init", () => {
 
   test.each(Object.entries(DEFECTS))("a store that %s does not pass", async (defect, [, says]) => {
     const { exitCode, output } = await testDefect(defect, 1);
-    expect([1, 2], output).toContain(exitCode);
+    expect(listExitCodes(defect), output).toContain(exitCode);
     expect(output).toMatch(says);
   });
 });

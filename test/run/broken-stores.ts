@@ -21,7 +21,7 @@ export const DEFECTS: { readonly [defect: string]: readonly [test: string | null
   "one-hangs": [CALM, /n3 served no operation at the end/],
   "only-one-serves": [CALM, /n2, n3 served no operation at the end.*HTTP 500/],
   "turns-read-only": [CALM, /no write succeeded at the end|but none at the end/],
-  "reads-nothing": [CALM, /not linearizable/],
+  "reads-nothing": [CALM, /no read returned \d+, which was written/],
   "caches-reads": [CALM, /not linearizable/],
   "confuses-keys": [CALM, /not linearizable/],
   "expires-keys": [CALM, /not linearizable/],
@@ -42,6 +42,10 @@ export const DEFECTS: { readonly [defect: string]: readonly [test: string | null
   "loses-last-writes": [POWER, /not linearizable/],
   "corrupts-at-restart": [POWER, /not linearizable/],
 };
+
+/** A store that never returns a value cannot be told from a wrong definition. */
+export const listExitCodes = (defect: string): readonly (number | undefined)[] =>
+  defect === "reads-nothing" ? [254] : [1, 2];
 
 /** A folder with the store and the unchanged suite. */
 export async function createProject(): Promise<string> {

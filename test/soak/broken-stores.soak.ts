@@ -1,7 +1,7 @@
 /** Every defect of the broken store with ten seeds. Prints how often each exit code occurred. */
 
 import { describe, expect, test } from "vitest";
-import { DEFECTS, testDefect } from "../run/broken-stores.js";
+import { DEFECTS, listExitCodes, testDefect } from "../run/broken-stores.js";
 
 const SEEDS = 10;
 
@@ -10,6 +10,6 @@ describe.concurrent("with the suite of kvtest init", () => {
     const codes: (number | undefined)[] = [];
     for (let seed = 1; seed <= SEEDS; seed++) codes.push((await testDefect(defect, seed)).exitCode);
     console.log(`${defect}: ${codes.join(" ")}`);
-    expect(codes.filter((code) => code !== 1 && code !== 2)).toEqual([]);
+    expect(codes.filter((code) => !listExitCodes(defect).includes(code))).toEqual([]);
   });
 });

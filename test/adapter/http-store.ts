@@ -1,0 +1,39 @@
+/** HTTP servers in the process of the test. */
+
+import { createServer, type IncomingHttpHeaders } from "node:http";
+import { type AddressInfo, connect } from "node:net";
+import { text } from "node:stream/consumers";
+import { onTestFinished } from "vitest";
+import type { Endpoint } from "../../src/core/endpoint.js";
+
+export interface Request {
+  readonly method: string;
+  readonly path: string;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: string;
+}
+
+/** A body that is not a string is sent as JSON. */
+export type Reply = readonly [status: number, body?: unknown, headers?: { readonly [name: string]: string }];
+
+/** The server is closed when the test ends. */
+export async function serve(answer: (request: Request) => Reply, name = "n1"): Promise<Endpoint> {
+  const server = createServer((request, response) => {
+    const { method = "", url: path = "", headers } = request;
+    text(request)
+      .then((body) => answer({ method, path, headers, body }))
+      .catch((): Reply => [400, "cannot parse the request"])
+      .then(
+        ([status, body = "", more]) =>
+          response.writeHead(status, more).end(typeof body === "string" ? body : JSON.stringify(body)),
+        () => undefined,
+      );
+  });
+  onTestFinished(() => {
+    server.closeAllConnections();
+    server.close();
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const address = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
+  return { name, ...address, connect: () => connect(address) };
+}

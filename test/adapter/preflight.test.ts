@@ -1,0 +1,257 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { stringify } from "yaml";
+import { freshDir, kvtest, kvtestHere } from "../cli/kvtest.js";
+import { type Reply, type Request, serve } from "./http-store.js";
+
+type Data = Map<string, string>;
+
+/** Values are strings, and a missing key is status 400. */
+function answer(data: Data, { method, path, body }: Request): Reply {
+  const [, kind, key = ""] = path.split("/");
+  if (kind === "all") return [200, { data: Object.fromEntries(data) }];
+  if (kind !== "kv" && kind !== "cas") return [404, { detail: "Not Found" }];
+  if (method === "GET") return data.has(key) ? [200, { key, value: data.get(key) }] : [400, { detail: "no such key" }];
+  if (method !== "PUT") return [405];
+  const { value = "", old } = JSON.parse(body) as { readonly value?: unknown; readonly old?: unknown };
+  if (typeof value !== "string") return [422, "value must be text"];
+  if (kind === "cas" && data.get(key) !== old) return [200, { swapped: false }];
+  data.set(key, value);
+  return [200, { status: "ok" }];
+}
+
+const read = { path: "/kv/{key}", value: "/value", absent: [{ status: 400, text: "no such key" }] };
+const write = { path: "/kv/{key}", body: '{"value":"{value}"}' };
+const cas = {
+  method: "PUT",
+  path: "/cas/{key}",
+  body: '{"old":"{from}","value":"{to}"}',
+  mismatch: [{ "/swapped": false }],
+};
+const dump = { path: "/all", value: "/data" };
+
+/** How n2 answers, given the data of n1. */
+type Follower = (data: Data, request: Request) => Reply;
+const refusesWrites: Follower = (data, request) => (request.method === "GET" ? answer(data, request) : [403, "ask n1"]);
+
+/** A folder with the definition of a running store of two nodes. */
+async function createProject(http: object, more: object = {}, follower = refusesWrites, leader: Follower = answer) {
+  const data: Data = new Map();
+  const nodes = [await serve((request) => leader(data, request)), await serve((request) => follower(data, request))];
+  const attach = { endpoints: nodes.map(({ host, port }) => `${host}:${port}`) };
+  const definition = {
+    name: "notes",
+    http: { read, write, ...http },
+    readyWithinMs: 1500,
+    writeNodes: ["n1"],
+    attach,
+    ...more,
+  };
+  const dir = freshDir();
+  writeFileSync(join(dir, "db.yaml"), stringify(definition));
+  return dir;
+}
+
+const RUN = ["run", "--db", "./db.yaml", "--time-limit", "1", "--rate", "100", "--timeout", "10s", "--quiet"];
+
+const ownData = (receives: boolean): Follower => {
+  const own: Data = new Map();
+  return (data, request) => answer(receives && data.has(request.path.slice("/kv/".length)) ? data : own, request);
+};
+
+test.each<[string, object, RegExp, object?, Follower?]>([
+  [
+    "a typo in the pointer",
+    { read: { ...read, value: "/val" } },
+    /db.yaml:5: http.read.value: [^]*< GET \/kv\/kvtest[^]*> 200 \{"key"[^]*use value: \/value$/,
+  ],
+  [
+    "no pointer",
+    { read: { ...read, value: undefined } },
+    /http.read.value: 731901 was written, but the read gives \{"key[^]*use value: \/value$/,
+  ],
+  [
+    "no reply for a missing key",
+    { read: { ...read, absent: undefined } },
+    /use absent: \[ \{ status: 400, text: no such \} \]/,
+  ],
+  ["a success listed as absent", { read: { ...read, absent: [200, 400] } }, /http.read.absent: [^]*remove absent/],
+  [
+    "a wrong path of the read",
+    { read: { ...read, path: "/get/{key}", absent: [404] } },
+    /http.read: no read returned[^]*GET \/get\//,
+  ],
+  [
+    "a read without the key",
+    { read: { ...read, path: "/kv/foo" } },
+    /http.read.path: the request does not contain \{key\}/,
+  ],
+  [
+    "a wrong path of the write",
+    { write: { ...write, path: "/set/{key}" } },
+    /http.write: no node accepted a write\n.*PUT \/set.*\n.*404/,
+  ],
+  ["a wrong method", { write: { ...write, method: "POST" } }, /> 405\n.*use method: PUT/],
+  [
+    "a number for a string",
+    { write: { ...write, body: '{"value":{value}}' } },
+    /422 value must be text\n.*use body: '\{"value":"\{value\}"\}'/,
+  ],
+  [
+    "a wrong name in the body",
+    { write: { ...write, body: '{"val":"{value}"}' } },
+    /no read returned[^]*"val"[^]*names in the body/,
+  ],
+  [
+    "a wrong placeholder",
+    { write: { ...write, body: '{"value":"{val}"}' } },
+    /unknown placeholder \{val\} \(expected \{key\}, \{value\}\)/,
+  ],
+  ["a body that is not JSON", { write: { ...write, body: "{value: {value}}" } }, /http.write.body: invalid JSON/],
+  [
+    "a server error as a definite failure",
+    { write: { ...write, notDone: [503] } },
+    /notDone: after status 503 the write may have been stored/,
+  ],
+  [
+    "a wrong mark of success",
+    { write: { ...write, ok: [{ "/status": "OK" }] } },
+    /http.write.ok: the value was stored/,
+  ],
+  ["a dump without its pointer", { dump: { path: "/all" } }, /http.dump.value: [^]*use value: \/data$/],
+  [
+    "a mismatch that looks like a success",
+    { cas: { ...cas, mismatch: undefined } },
+    /http.cas.mismatch: [^]*"swapped":false/,
+  ],
+  [
+    "a number as the old value",
+    { cas: { ...cas, body: '{"old":{from},"value":"{to}"}' } },
+    /http.cas: a compare-and-set with the current value/,
+  ],
+  [
+    "writes to a follower",
+    {},
+    /writeNodes: n2 refuses writes[^]*403 ask n1\n.*use writeNodes: \[ n1 \]/,
+    { writeNodes: ["n2"] },
+  ],
+  [
+    "reads from a node that refuses them",
+    {},
+    /clientNodes: n2 refused reads[^]*use clientNodes: leader/,
+    {},
+    () => [421],
+  ],
+  [
+    "writes to a follower that keeps them to itself",
+    {},
+    /no write to n2 reached[^]*use writeNodes: \[ n1 \]/,
+    { writeNodes: undefined },
+    ownData(true),
+  ],
+  [
+    "nodes that do not know each other",
+    {},
+    /no write to n1 reached another node[^]*preflight: false/,
+    {},
+    ownData(false),
+  ],
+])("a definition with %s is refused", async (_, http, says, more, follower) => {
+  const { exitCode, stderr } = await kvtestHere(RUN, await createProject(http, more, follower));
+  expect([exitCode, stderr]).toEqual([254, expect.stringMatching(says)]);
+});
+
+test("the right definition passes, and no write goes to the follower that refuses them", async () => {
+  const dir = await createProject({ cas, dump }, { writeNodes: undefined, readyWithinMs: undefined });
+  const { exitCode, stdout, stderr } = await kvtestHere(RUN, dir);
+  expect([exitCode, stderr], stdout).toEqual([0, expect.stringContaining("only n1 accepted writes")]);
+  const history = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8");
+  expect(history).toMatch(/"ok".*"read".*"n2"/);
+  expect(history).not.toMatch(/HTTP 403|probe/);
+});
+
+test("writes follow a new leader, and reach both leaders of a split brain", async () => {
+  let served = 0;
+  const other: Data = new Map();
+  const takesOver: Follower = (data, request) => {
+    if (!request.path.includes("probe")) served++;
+    return served < 20 ? refusesWrites(data, request) : answer(other, request);
+  };
+  const dir = await createProject({}, { writeNodes: "leader", readyWithinMs: undefined }, takesOver);
+  await kvtestHere([...RUN.with(4, "3"), "--expect", "fresh,converges within 1s"], dir);
+  const last = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8")
+    .split("\n")
+    .filter((line) => /"ok".*"write"/.test(line));
+  expect(new Set(last.slice(-20).map((line) => /"n\d"/.exec(line)?.[0]))).toEqual(new Set(['"n1"', '"n2"']));
+});
+
+test("a backend without the API is neither a replica that lags nor one that has diverged", async () => {
+  const backend: Follower = () => [404, "no route"];
+  const http = { read: { ...read, absent: [404, ...read.absent] } };
+  const refused = await kvtestHere(RUN, await createProject(http, {}, backend));
+  expect([refused.exitCode, refused.stderr]).toEqual([254, expect.stringContaining("use clientNodes: [ n1 ]")]);
+  const dir = await createProject(http, { clientNodes: ["n1"], readyWithinMs: undefined }, backend);
+  expect((await kvtestHere(RUN, dir)).exitCode).toBe(0);
+});
+
+test("a stale replica is a violation, not a mistake of the definition", async () => {
+  const copy: Data = new Map();
+  const lags: Follower = (data, request) => {
+    const reply = refusesWrites(copy, request);
+    for (const [key, value] of data) if (request.path.endsWith(key)) copy.set(key, value);
+    return reply;
+  };
+  const dir = await createProject({}, { readyWithinMs: undefined }, lags);
+  const doctor = await kvtestHere(["doctor", "--db", "./db.yaml"], dir);
+  expect([doctor.exitCode, doctor.stdout]).toEqual([0, expect.stringContaining("a read returned the old value")]);
+  expect((await kvtestHere(RUN, dir)).exitCode).toBe(1);
+});
+
+test("a store that keeps writes and answers 503 is not accused", async () => {
+  let writes = 0;
+  const lacksQuorum: Follower = (data, request) => {
+    const reply = answer(data, request);
+    return request.method === "PUT" && ++writes % 3 === 0 ? [503, "no quorum"] : reply;
+  };
+  const dir = await createProject({}, { readyWithinMs: undefined }, refusesWrites, lacksQuorum);
+  expect((await kvtestHere(RUN, dir)).exitCode).toBe(0);
+});
+
+test("kvtest ci and kvtest doctor name the line in the suite", async () => {
+  const dir = await createProject({ read: { ...read, value: "/val" } });
+  const database = readFileSync(join(dir, "db.yaml"), "utf8").replaceAll(/^/gm, "  ");
+  writeFileSync(join(dir, "kvtest.config.yaml"), `tests: [{ name: calm }]\ndatabase:\n${database}`);
+  for (const command of ["ci", "doctor"]) {
+    const { exitCode, stderr } = await kvtestHere([command], dir);
+    expect([exitCode, stderr]).toEqual([254, expect.stringContaining("kvtest.config.yaml:7: http.read.value")]);
+  }
+});
+
+/** A folder with the definition of one node that runs this script. */
+function createScript(script: string, more: object = {}): string {
+  const dir = freshDir();
+  const start = { command: process.execPath, args: ["-e", script, "{port}"] };
+  const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
+  writeFileSync(join(dir, "db.yaml"), stringify({ name: "notes", start, http, run: { nodes: "1" }, ...more }));
+  return dir;
+}
+
+test("a node that is not ready is explained with its output and its ports", async () => {
+  const script = 'require("net").createServer().listen(Number(process.argv[1]) + 1, () => console.log("serving"))';
+  const { exitCode, stderr } = await kvtest(RUN, createScript(script, { readyWithinMs: 5000 }));
+  const [, actual, expected] =
+    /last output:\n +serving\n +it listens on port (\d+), and kvtest connects to port (\d+)/.exec(stderr) ?? [];
+  expect([exitCode, Number(actual) - Number(expected)], stderr).toEqual([254, 1]);
+});
+
+test("a node that crashes once in the preflight fails the run", async () => {
+  const script = `const data = {}, fs = require("fs");
+    require("http").createServer(async (request, response) => {
+      const body = await require("stream/consumers").text(request);
+      if (request.url.endsWith("missing") && !fs.existsSync("crashed")) { fs.writeFileSync("crashed", ""); process.exit(3); }
+      response.end(request.method === "PUT" ? (data[request.url] = body) : data[request.url]);
+    }).listen(process.argv[1])`;
+  const { exitCode, stdout } = await kvtest(RUN, createScript(script));
+  expect([exitCode, stdout]).toEqual([1, expect.stringContaining("exited by itself (exit code 3)")]);
+});
