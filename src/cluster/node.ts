@@ -43,6 +43,7 @@ const LOG_BYTES = 16_384;
 const EXIT_LINES = 20;
 /** As a supervisor, which does not restart a crashing program in a tight loop. */
 const RESTART_DELAY_MS = 500;
+const FIRST_STARTS_MAX = 12;
 
 /** The last lines from the byte `from` on. The log of a remote host is not on this machine. */
 export function readLogEnd(logFile: string, from: number): readonly string[] {
@@ -131,14 +132,13 @@ export class ClusterNode {
    * ended.
    */
   async startFirst(): Promise<void> {
-    const untilMs = performance.now() + this.#options.program.readyTimeoutMs;
-    for (;;) {
+    for (let attempt = 1; ; attempt++) {
       try {
         return void (await this.start());
       } catch (error) {
         if (!(error instanceof EarlyExit)) throw error;
         if (this.definition.role === "task" && error.status.code === 0) return;
-        if (this.definition.restart !== true || performance.now() > untilMs) throw error;
+        if (this.definition.restart !== true || attempt === FIRST_STARTS_MAX) throw error;
         await sleep(RESTART_DELAY_MS);
         if (this.#isStopped) throw error;
       }
