@@ -54,7 +54,7 @@ export function createExternalDatabase(chosen: ChosenDatabase, cwd: string): Dat
 }
 
 function describeClients(
-  { test, keyPrefix, observer }: StartContext,
+  { test, keyPrefix, observer, onExchange }: StartContext,
   cluster: Cluster | AttachedCluster,
   { definition, cwd }: { readonly definition: DatabaseDefinition; readonly cwd: string },
 ): ClusterClients {
@@ -74,6 +74,7 @@ function describeClients(
         mapping,
         operations: test.workload.name === "custom" ? test.workload.operations : undefined,
         keyPrefix,
+        onExchange,
         onUncaught: (message) => {
           const error = `${home} ${message}`;
           if (!reported.has(error)) observer.clientError(home, message);

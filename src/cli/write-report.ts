@@ -3,7 +3,7 @@
 import { basename } from "node:path";
 import { isDirectory, writeFileAtomically } from "../run/archive.js";
 import { readNodeLogs } from "../run/node-logs.js";
-import { readMessages } from "../run/run-directory.js";
+import { readMessages, readTraces } from "../run/run-directory.js";
 import { renderReport } from "../report/report.js";
 import type { CheckResult } from "../check/check-path.js";
 
@@ -16,6 +16,7 @@ export async function writeReport(file: string, path: string, result: CheckResul
     title: config?.id ?? (path === "-" ? "standard input" : basename(path)),
     notes: isRun ? [] : result.input.notes,
     messages: isRun ? readMessages(path) : [],
+    traces: isRun ? readTraces(path) : [],
     logs: isRun ? readNodeLogs(path, config) : [],
   });
   writeFileAtomically(file, page);

@@ -20,7 +20,7 @@ export type Service = z.output<ReturnType<typeof createServiceSchema>> & {
 export interface ComposeFile {
   /** Their paths are absolute, and `environment` includes `env_file`. */
   readonly services: { readonly [name: string]: Service };
-  /** The value of each ${VARIABLE}. */
+  /** The value of each ${VARIABLE}; empty if it has none, or different defaults. */
   readonly variables: Variables;
   readonly notes: readonly string[];
 }
@@ -29,14 +29,16 @@ export interface ComposeFile {
 export function readComposeFile(file: string, settings: Variables): ComposeFile {
   const folder = dirname(resolve(file));
   const given = { ...readEnvFile(resolve(folder, ".env"), false), ...process.env, ...settings };
-  const variables: Record<string, string> = {};
+  const values = new Map<string, Set<string>>();
+  const addValue = (name: string, value: string) => values.get(name)?.add(value);
   const notes = new Set<string>();
   const lookUp = (name: string, hasDefault = true): string | undefined => {
+    if (!values.has(name)) values.set(name, new Set());
     if (given[name] === undefined && !hasDefault) notes.add(`${name} is not set, so it is empty`);
     return given[name];
   };
   const expand = (_: string, value: unknown): unknown =>
-    typeof value === "string" ? expandVariables(value, lookUp, (name, found) => (variables[name] ??= found)) : value;
+    typeof value === "string" ? expandVariables(value, lookUp, addValue) : value;
   const load = (path: string): RawServices => {
     // Every value is text, so that 1.0 and "no" stay as they are written.
     const data: unknown = parse(readFileSync(path, "utf8"), {
@@ -63,10 +65,7 @@ export function readComposeFile(file: string, settings: Variables): ComposeFile 
   const own = load(file);
   // Merging two objects gives an object.
   const raw = override !== file && existsSync(override) ? (merge(own, load(override)) as RawServices) : own;
-  const schema = createServiceSchema(folder, (name) => {
-    variables[name] ??= given[name] ?? "";
-    return given[name];
-  });
+  const schema = createServiceSchema(folder, lookUp);
   const problems: string[] = [];
   const services = Object.keys(raw).flatMap((name) => {
     const service = isObject(raw[name]) ? extend(raw, name) : raw[name];
@@ -78,6 +77,7 @@ export function readComposeFile(file: string, settings: Variables): ComposeFile 
     return [[name, { ...data, otherKeys }] as const];
   });
   if (problems.length > 0) throw new Error(problems.join("\n"));
+  const variables = Object.fromEntries([...values].map(([name, all]) => [name, all.size === 1 ? [...all][0]! : ""]));
   return { services: Object.fromEntries(services), variables, notes: [...notes] };
 }
 

@@ -12,6 +12,7 @@ import {
   type NodeDefinition,
   resolveNode,
 } from "../client/nodes.js";
+import { addSecrets } from "../client/secrets.js";
 import { translateCompose } from "./compose.js";
 import type { ParseResult } from "./flags.js";
 import { invalidValue } from "./invalid-value.js";
@@ -21,7 +22,7 @@ type Variables = { readonly [name: string]: string };
 export interface ExpandedDefinition {
   /** Has `nodes` instead of `compose`, and no `settings`. */
   readonly definition: DatabaseDefinition;
-  /** The settings that were given, and the values of the declared ones and of the variables of the Compose file. */
+  /** The settings that were given, the declared ones, and the variables of the Compose file that are numbers. */
   readonly settings: Variables;
 }
 
@@ -53,7 +54,10 @@ export function expandDefinition(
   if (translated?.ok === false) return translated;
   const { definition = filled, variables = {}, imageVariables = [], notes = [] } = translated?.value ?? {};
   const parts = [definition, ...Object.values(definition.nodes ?? {})];
-  const inEnv = parts.flatMap(({ start }) => (typeof start === "object" ? Object.keys(start.env ?? {}) : []));
+  const envs = parts.map(({ start }) => (typeof start === "object" ? start.env : undefined));
+  const headers = [definition.http?.read.headers, definition.http?.write.headers];
+  for (const texts of [settings, variables, ...envs, ...headers]) addSecrets(texts ?? {});
+  const inEnv = envs.flatMap((env) => Object.keys(env ?? {}));
   const open = Object.entries(settings).filter(([name]) => !used.has(name) && !Object.hasOwn(variables, name));
   const known = [...new Set([...Object.keys({ ...declared, ...variables }), ...inEnv, ...imageVariables])];
   const expected = known.length === 0 ? "this database has no settings" : `expected one of ${known.join(", ")}`;
@@ -79,6 +83,8 @@ export function expandDefinition(
   const nodes = Object.entries(definition.nodes ?? {}).map(
     ([name, node]) => [name, locateFiles(setVariables(node, typeof node.start === "function"), cwd)] as const,
   );
+  // Other variables may be secrets with unusual names.
+  const numbers = Object.entries(variables).filter(([, text]) => /^(?:-?[\d.]{1,9}|true|false)$/.test(text));
   const [routers, replicas] = [listNodes(definition, "router"), listNodes(definition, "replica")];
   const value: DatabaseDefinition = {
     ...(routers.length > 0 && { clientNodes: routers }),
@@ -88,7 +94,7 @@ export function expandDefinition(
     ...(notes.length > 0 && { notes }),
     ...(nodes.length > 0 && { nodes: Object.fromEntries(nodes) }),
   };
-  return { ok: true, value: { definition: value, settings: { ...variables, ...settings } } };
+  return { ok: true, value: { definition: value, settings: { ...Object.fromEntries(numbers), ...settings } } };
 }
 
 function locateFiles(node: NodeDefinition, cwd: string): NodeDefinition {
@@ -115,6 +121,9 @@ function mapTexts<T>(data: T, change: (text: string) => string): T {
   // Only texts have changed.
   return map(data) as T;
 }
+
+/** Many interpreters start at once, and nobody has chosen a limit for them. */
+const SERVICE_READY_MS = 45_000;
 
 function addServices(
   { nodes: corrections = {}, port, ready, restart, ...definition }: DatabaseDefinition,
@@ -145,6 +154,7 @@ function addServices(
     });
     const withNodes: DatabaseDefinition = {
       ...(!sharesLoopback && { network: "namespaces" }),
+      readyWithinMs: SERVICE_READY_MS,
       ...definition,
       nodes: Object.fromEntries(nodes),
     };

@@ -56,7 +56,7 @@ export async function tryDatabase<T>(
     rmSync(dir, { recursive: true, force: true });
     return result;
   } catch (error) {
-    hideSecretsInLogs(dir, test.nodes);
+    hideSecretsInLogs(dir);
     rmSync(signal.aborted ? dir : join(dir, "data"), { recursive: true, force: true });
     if (signal.aborted) throw new UsageError("interrupted", []);
     if (error instanceof UsageError) error.message += `\n  logs of the nodes: ${join(dir, "logs")}`;

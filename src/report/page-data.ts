@@ -56,6 +56,7 @@ export const buildPageContent = async (input: ReportInput): Promise<PageContent>
       summary: summarize(input, { details, recorded, operations }),
       violations,
       messages: violations.map((each) => describeMessages(each, input.messages ?? [], format)),
+      traces: violations.map(({ violation }) => findTrace(violation, input)),
       command: config?.command ?? null,
       name: config === null ? title : describeName(config),
       seconds: Math.max(1e-3, end / 1e9),
@@ -122,6 +123,13 @@ const describeSetup = (config: RunConfig): Payload["setup"] => [
   ["Started", config.startedAt.replace(/^(\S{10})T(\S{8}).*$/, "$1 $2 UTC")],
   ["kvtest", config.version],
 ];
+
+/** The history may have been checked again, with other violations. */
+const findTrace = ({ key, operations }: IllustratedViolation["violation"], { traces = [], config }: ReportInput) =>
+  traces.find(
+    (trace) =>
+      trace.operations.join() === operations.join() && trace.key === (key && `${config?.database.keyPrefix}${key}`),
+  ) ?? null;
 
 /** Shorter delays are those of an unaffected link. */
 const DELAYED_MS = 1;

@@ -6,6 +6,7 @@ import type { PackedOperations } from "./packed.js";
 import type { DatabaseInfo } from "../config/config.js";
 import type { PlotColumns } from "./plot-data.js";
 import type { Sentence } from "./sentence.js";
+import type { Trace } from "./trace.js";
 import type { IllustratedViolation } from "./violations.js";
 
 export interface Payload {
@@ -15,6 +16,8 @@ export interface Payload {
   readonly violations: readonly IllustratedViolation[];
   /** For each violation, the messages of its operations, if they were recorded. */
   readonly messages: readonly (readonly MessageOnPage[])[];
+  /** For each violation of an external database. */
+  readonly traces: readonly (Trace | null)[];
   /** The command that repeats the run; null for imported histories. */
   readonly command: string | null;
   /** `register · 3 nodes · partition · seed 11` */

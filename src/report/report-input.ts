@@ -4,6 +4,7 @@ import type { History } from "../../checker/history/operation.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { FaultSchedule, RunConfig } from "../config/config.js";
 import type { RecordedMessage } from "../config/message.js";
+import type { Trace } from "./trace.js";
 import type { IllustratedViolation } from "./violations.js";
 
 export type { RunVerdict };
@@ -20,6 +21,8 @@ export interface ReportInput {
   readonly messages?: readonly RecordedMessage[];
   /** Maelstrom tests: standard error of the nodes. Real databases: reports of panics and corruption. */
   readonly logs?: readonly NodeLog[];
+  /** External databases: requests, replies and log lines around the violations. */
+  readonly traces?: readonly Trace[];
   /** What was assumed when an imported history was read. */
   readonly notes?: readonly string[];
   /** Title if there is no config, for example the file name. */

@@ -34,6 +34,13 @@ button[aria-pressed=true]{background:var(--ink);color:var(--bg);border-color:var
 .unknown{color:var(--warn)}
 pre,code{font-family:var(--mono);font-size:12px}
 .log-end{max-height:190px;overflow:auto;overflow-wrap:anywhere}
+.trace{max-height:170px;overflow:auto;margin:4px 20px 0 0;padding:6px 10px;border-radius:6px;background:var(--soft)}
+.trace table{font:12px/18px var(--mono);border-collapse:collapse;width:100%;table-layout:auto}
+.trace caption{font:12px/18px var(--font);color:var(--dim);text-align:left}
+.trace td,.trace th{position:static;padding:0 12px 0 0;border:0;background:none;color:inherit;font:inherit;text-align:left;vertical-align:top;white-space:nowrap}
+.trace td:last-child{white-space:pre-wrap;width:100%;max-width:none;text-align:left}
+.trace .sent{font-weight:700}
+.trace mark{background:var(--bad-soft);color:var(--bad)}
 pre{margin:0 0 6px;white-space:pre-wrap;background:var(--soft);padding:9px 11px;border-radius:6px}
 
 .top{display:flex;align-items:center;gap:8px;padding:7px 20px;border-bottom:1px solid var(--line)}

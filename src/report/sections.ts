@@ -9,6 +9,7 @@ import { renderVerdictIcon } from "./chart/verdict-icon.js";
 import type { Check, Payload } from "./payload.js";
 import { drawFaults, drawViolation } from "./picture.js";
 import type { Phrase, Sentence } from "./sentence.js";
+import { renderTrace } from "./trace.js";
 
 /** Names in a sentence are buttons. They highlight the client, node, key or fault, and filter by it. */
 const renderPhrase = (phrase: Phrase): Content =>
@@ -46,7 +47,8 @@ export const describeExample = ({ violations }: Payload, chosen: number): readon
 
 export const renderExample = (payload: Payload, chosen: number, width: number): Html => {
   const violation = payload.violations[chosen];
-  return violation === undefined ? drawFaults(payload, width) : drawViolation(violation, payload.faults, width);
+  if (violation === undefined) return drawFaults(payload, width);
+  return html`${drawViolation(violation, payload.faults, width)}${renderTrace(payload.traces[chosen] ?? null)}`;
 };
 
 /** Content of the panel's tabs that does not depend on the timeline. */

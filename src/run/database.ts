@@ -5,6 +5,7 @@ import type { NodeExit } from "../../checker/run/run-record.js";
 import type { CustomFault, Fault, UndoJournal } from "../../nemesis/index.js";
 import type { Client } from "../client/client.js";
 import type { DatabaseDefinition } from "../client/database.js";
+import type { Exchange } from "../client/database-client.js";
 import type { TestCluster } from "../client/test-cluster.js";
 import type { RemoteHost } from "../cluster/remote-host.js";
 import type { DatabaseInfo, TestConfig } from "../config/config.js";
@@ -44,6 +45,8 @@ export interface StartContext {
   /** The host of each node, if the network is "hosts". */
   readonly hosts?: readonly RemoteHost[];
   readonly recordMessages: boolean;
+  /** For each HTTP request of a client. `operation`: the index of its invocation. */
+  readonly onExchange?: (operation: number | undefined, exchange: Exchange) => void;
   readonly observer: RunObserver;
   /** When aborted, `start` skips the checks that remain. */
   readonly signal?: AbortSignal;

@@ -9,6 +9,7 @@ export const RUN_FILES = {
   verdict: "verdict.json",
   report: "report.html",
   messages: "messages.jsonl",
+  traces: "traces.json",
 } as const;
 
 export function isDirectory(path: string): boolean {

@@ -19,6 +19,7 @@ import { type CheckOptions, createJudgeOptions } from "./judge-options.js";
 import { readNodeLogs } from "./node-logs.js";
 import type { RunObserver } from "./observer.js";
 import type { StoredVerdict } from "./run-directory.js";
+import { type RecordedActivity, traceViolation } from "./trace.js";
 import { checkLinearizableInParallel } from "./check-in-parallel.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { describeSubject } from "../report/describe.js";
@@ -28,6 +29,8 @@ export interface RecordedRun {
   readonly config: RunConfig;
   readonly schedule: FaultSchedule;
   readonly messages: readonly RecordedMessage[];
+  /** Of an external database. */
+  readonly readActivity?: () => RecordedActivity;
 }
 
 /** Which messages to keep: those around a violation, all, or none. */
@@ -48,7 +51,7 @@ export interface JudgedRun {
 }
 
 export async function judgeRun(
-  { dir, config, schedule, messages }: RecordedRun,
+  { dir, config, schedule, messages, readActivity }: RecordedRun,
   options: JudgeRunOptions,
 ): Promise<JudgedRun> {
   const file = join(dir, RUN_FILES.history);
@@ -78,14 +81,20 @@ export async function judgeRun(
   // From the kept messages only, so that `kvtest report` creates the same page later.
   const violations = describeViolations({ ...input, messages: keptMessages });
   const logs = readNodeLogs(dir, config);
+  const activity = violations.length === 0 ? undefined : readActivity?.();
+  const source = { operations: read.history.operations, keyPrefix: config.database.keyPrefix ?? "" };
+  const traces = (
+    activity === undefined ? [] : violations.map(({ violation }) => traceViolation(violation, activity, source))
+  ).filter(({ lines }) => lines.length > 0);
   const steps: readonly (readonly [file: string, write: () => void | Promise<void>])[] = [
     [RUN_FILES.messages, () => (keptMessages.length > 0 ? writeMessages(dir, keptMessages) : undefined)],
+    [RUN_FILES.traces, () => (traces.length > 0 ? writeJson(join(dir, RUN_FILES.traces), traces) : undefined)],
     [
       RUN_FILES.report,
       async () =>
         writeFileAtomically(
           join(dir, RUN_FILES.report),
-          await renderReport({ ...input, violations, messages: keptMessages, logs }),
+          await renderReport({ ...input, violations, messages: keptMessages, logs, traces }),
         ),
     ],
     // Last: a run directory with a verdict is complete.

@@ -1,6 +1,6 @@
 /** Reads what the report shows of the logs of the nodes. */
 
-import { closeSync, lstatSync, readSync } from "node:fs";
+import { closeSync, lstatSync, readdirSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { hideSecrets } from "../client/secrets.js";
 import { writeFileAtomically } from "./create-run.js";
@@ -30,19 +30,22 @@ export function readNodeLogs(dir: string, config: Pick<RunConfig, "nodes" | "dat
 }
 
 /** Removes the passwords that nodes have logged. Call it when they have ended. Larger logs than `SEARCHED_BYTES` stay as they are. */
-export function hideSecretsInLogs(dir: string, nodes: readonly string[]): void {
-  for (const { file } of listLogs(dir, nodes)) {
+export function hideSecretsInLogs(dir: string): void {
+  for (const { file } of listLogs(dir)) {
     const { text, isComplete } = readEnd(file, SEARCHED_BYTES);
     const hidden = hideSecrets(text);
     if (isComplete && hidden !== text) writeFileAtomically(file, `${hidden}\n`);
   }
 }
 
-/** A link or a named pipe is no log, and neither is a file behind a link. */
-function listLogs(dir: string, nodes: readonly string[]): readonly { readonly node: string; readonly file: string }[] {
+/** A link or a named pipe is no log, and neither is a file behind a link. Default: all nodes, also helpers. */
+export function listLogs(
+  dir: string,
+  nodes?: readonly string[],
+): readonly { readonly node: string; readonly file: string }[] {
   const readStatus = (path: string) => lstatSync(path, { throwIfNoEntry: false });
   if (readStatus(join(dir, "logs"))?.isDirectory() !== true) return [];
-  return nodes
+  return (nodes ?? readdirSync(join(dir, "logs")).map((name) => name.replace(/\.log$/, "")))
     .map((node) => ({ node, file: join(dir, "logs", `${node}.log`) }))
     .filter(({ file }) => readStatus(file)?.isFile() === true);
 }
@@ -53,6 +56,17 @@ function findFailures(file: string): Omit<NodeLog, "node"> {
     .filter((line) => FAILURE.test(line))
     .slice(0, FAILURES_MAX);
   return { text: lines.map((line) => line.slice(0, LINE_MAX)).join("\n"), isComplete: false };
+}
+
+/** At most the first `SEARCHED_BYTES`. */
+export function readLogStart(file: string): Buffer {
+  const { fd: descriptor, bytes } = openRegularFile(file);
+  try {
+    const buffer = Buffer.alloc(Math.min(bytes, SEARCHED_BYTES));
+    return buffer.subarray(0, readSync(descriptor, buffer, 0, buffer.length, 0));
+  } finally {
+    closeSync(descriptor);
+  }
 }
 
 /** At most the last `bytesMax` bytes, from the start of a line. */

@@ -13,6 +13,7 @@ import type { FaultSchedule, RunConfig } from "../config/config.js";
 import { parseConfigFile } from "../config/file.js";
 import type { ParseResult } from "../config/flags.js";
 import type { RecordedMessage } from "../config/message.js";
+import type { Trace } from "../report/trace.js";
 import type { Violation } from "../report/violations.js";
 import { RUN_FILES } from "./files.js";
 import { errorMessage } from "../../checker/base/text.js";
@@ -24,6 +25,7 @@ const BYTES_MAX = {
   faults: 16 * 2 ** 20,
   verdict: 256 * 2 ** 20,
   messages: 256 * 2 ** 20,
+  traces: 16 * 2 ** 20,
 } as const;
 
 /** Identifies the history that a verdict is about, so that a changed file is noticed. */
@@ -73,6 +75,12 @@ export function readMessages(dir: string): readonly RecordedMessage[] {
       return parsed.success ? [parsed.data] : [];
     }),
   }));
+  return read.ok ? read.value : [];
+}
+
+/** Empty if the run has none, or the file is invalid. */
+export function readTraces(dir: string): readonly Trace[] {
+  const read = parse(dir, "traces", (text) => ({ ok: true, value: z.array(trace).parse(JSON.parse(text)) }));
   return read.ok ? read.value : [];
 }
 
@@ -150,6 +158,12 @@ const storedVerdict = z.object({
   lostWrites: z.object({ count: z.int().nonnegative(), possibly: z.int().nonnegative() }).nullable().default(null),
   history: z.object({ events: z.int().nonnegative(), sha256: z.string().regex(/^[0-9a-f]{64}$/) }).exactOptional(),
 }) satisfies z.ZodType<StoredVerdict>;
+
+const trace = z.object({
+  operations: z.array(z.int()),
+  key: z.string().min(1).max(1000).nullable(),
+  lines: z.array(z.object({ time: z.number(), source: z.string(), text: z.string() })),
+}) satisfies z.ZodType<Trace>;
 
 const message = z.object({
   from: z.string(),

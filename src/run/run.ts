@@ -22,6 +22,7 @@ import { OWN_PREFIX } from "../client/database.js";
 import { MessageCapture } from "./message-capture.js";
 import type { RunObserver } from "./observer.js";
 import { runPhases } from "./phases.js";
+import { ActivityRecorder, type RecordedActivity } from "./trace.js";
 
 export interface RunOptions {
   readonly test: TestConfig;
@@ -81,6 +82,8 @@ export async function run(options: RunOptions): Promise<RunResult> {
   const journalFile = isElsewhere ? NO_JOURNAL_FILE : await createJournal(dir);
   const { journal } = journalFile;
   let messages: readonly RecordedMessage[] = [];
+  const activity = code.database.usesKeyPrefix === true && options.messages !== "none" ? new ActivityRecorder() : null;
+  let readActivity: (() => RecordedActivity) | undefined;
   try {
     const faults = schedule.faults.map(({ fault }) => fault);
     const recordMessages = options.messages !== "none";
@@ -92,21 +95,26 @@ export async function run(options: RunOptions): Promise<RunResult> {
       faults,
       hosts,
       recordMessages,
+      onExchange: activity?.addExchange,
       observer,
       signal,
     });
     try {
       options.onCluster?.(started.cluster);
-      messages = await record({ ...started, dir, config, journal }, options);
+      messages = await record({ ...started, dir, config, journal, activity }, options);
+      readActivity = activity?.finish();
     } finally {
       await started.cluster.stop();
     }
   } finally {
     journalFile.close();
-    if (info.logs !== "none") hideSecretsInLogs(dir, config.nodes);
+    if (info.logs !== "none") hideSecretsInLogs(dir);
   }
   observer.phase("check", dir);
-  const judged = await judgeRun({ dir, config, schedule, messages }, { ...options, checkers: code.checkers });
+  const judged = await judgeRun(
+    { dir, config, schedule, messages, readActivity },
+    { ...options, checkers: code.checkers },
+  );
   if (info.logs === "failures") {
     for (const { node, text } of judged.logs) observer.warning(`${node} logged a failure: ${text.split("\n")[0]}`);
     const left = judged.verdict.status === "valid" ? ((await code.database.removeKeys?.(keyPrefix)) ?? null) : null;
@@ -125,11 +133,12 @@ interface Recording extends StartedDatabase {
   readonly dir: string;
   readonly config: RunConfig;
   readonly journal: UndoJournal;
+  readonly activity: ActivityRecorder | null;
 }
 
 /** Runs all phases and writes the history. Returns the messages that the links recorded. */
 async function record(
-  { dir, config, cluster, clients, exits, journal }: Recording,
+  { dir, config, cluster, clients, exits, journal, activity }: Recording,
   options: RunOptions,
 ): Promise<readonly RecordedMessage[]> {
   const { observer, signal, schedule, code } = options;
@@ -145,12 +154,14 @@ async function record(
   const { time } = cluster;
   const onFailure = (): void => endMainPhase.abort();
   const history = new HistoryWriter(join(dir, RUN_FILES.history), { listener, time, onFailure });
+  const stopActivity = activity?.start(dir, () => history.now());
   try {
     options.onCounters?.(history.counts);
     const control = { journal, signal, endMainPhase: endMainPhase.signal, observer };
     const phases = runPhases({ config, schedule, cluster, clients, exits, code, history, ...control });
     await (cluster.drive?.(phases) ?? phases);
   } finally {
+    stopActivity?.();
     history.close();
   }
   return options.messages === "none" ? [] : capture.all(() => history.now());

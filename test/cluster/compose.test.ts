@@ -5,7 +5,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { findExecutable } from "../../nemesis/index.js";
-import { freshDir, isDecided, isInvalid, kvtest, listProcesses, repeatUntil } from "../cli/kvtest.js";
+import { freshDir, isDecided, isInvalid, kvtest, kvtestHere, listProcesses, repeatUntil } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
 import { buildImage } from "../database/build-image.js";
 
@@ -51,6 +51,20 @@ test.runIf(HAS_NAMESPACES)("the same store loses writes if a setting moves its l
   const { exitCode, stdout, stderr } = await runIn(dir, [...KILL, "--set", "LOG=/dev/shm/log"], isInvalid);
   expect(exitCode, stdout + stderr).toBe(1);
   expect(stdout).toMatch(/lost|stale/);
+  const run = join(dir, "runs/latest");
+  const report = readFileSync(join(run, "report.html"), "utf8");
+  expect(report).toMatch(/→ gateway<\/th><td>PUT \/<mark>kvtest\w+<\/mark> \d+/);
+  expect(report).toMatch(/store\.log:\d+<\/th><td>stored <mark>kvtest\w+<\/mark> = \d+/);
+  // The store prints the password of its Compose file.
+  expect(readFileSync(join(run, "logs/store.log"), "utf8")).toContain("logging in with ***");
+  expect(JSON.stringify(readFiles(`${run}/`, () => true))).not.toContain("correct-horse");
+  rmSync(join(run, "report.html"));
+  await kvtestHere(["report", run]);
+  expect(readFileSync(join(run, "report.html"), "utf8")).toContain("stored <mark>");
+
+  // A value from a run directory could be a command.
+  const repeated = await kvtestHere(["run", "--like", run, "--db", "db.yaml"], dir);
+  expect([repeated.exitCode, repeated.stderr]).toEqual([254, expect.stringContaining("LOG is not a plain word")]);
 });
 
 test.runIf(HAS_NAMESPACES).each([
@@ -73,6 +87,13 @@ test.runIf(HAS_NAMESPACES)(
     expect(stdout).toContain("stale read");
   },
 );
+
+test.runIf(HAS_NAMESPACES)("followers of a semi-synchronous leader give stale reads with a quorum of one", async () => {
+  const { exitCode, stdout, stderr } = await runIn(copyStore("semi-sync"), [], isInvalid);
+  expect(exitCode, stdout + stderr).toBe(1);
+  expect(stdout).toContain("WRITE_QUORUM=1");
+  expect(stdout).not.toContain("never written");
+});
 
 const hasPodman = findExecutable("podman") !== null || process.env["CI"] === "true";
 
