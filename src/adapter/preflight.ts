@@ -59,7 +59,9 @@ export interface PreflightResult {
   /** The nodes that accepted a write, and those that returned a value. */
   readonly writers: readonly string[];
   readonly readers: readonly string[];
-  /** Nodes that answer a read with another 404 than that for a missing key, and so do not seem to have its path. */
+  /** Client nodes that answered no read. */
+  readonly failing: readonly string[];
+  /** Nodes that do not seem to have the path of the read, or are behind a router and may hold only some keys. */
   readonly unreadable: readonly string[];
   /** The reply to a successful write. */
   readonly acknowledgement: ParsedReply | null;
@@ -133,6 +135,7 @@ class Preflight {
     hasWorked: false,
     writers: [] as readonly string[],
     readers: [] as readonly string[],
+    failing: [] as readonly string[],
     unreadable: [] as readonly string[],
     acknowledgement: null as ParsedReply | null,
     isStale: false,
@@ -293,9 +296,11 @@ class Preflight {
   async #findUnreadable(written: Written, absent: readonly Keyed[]): Promise<void> {
     const describe = ({ reply, of }: Keyed): string => `${reply?.status} ${reply?.text.replaceAll(of.key, "")}`;
     const others = this.#nodes.filter((node) => !this.#result.readers.includes(node));
-    const reads = await Promise.all(others.map((node) => this.#read(node, written)));
+    const hasRouters = Object.values(this.#options.definition.nodes ?? {}).some(({ role }) => role === "router");
+    const limits = { isDone: shows, waitMs: hasRouters ? GRACE_MS : 0, isEnough: () => false };
+    const reads = await this.#repeat(others, (node) => this.#read(node, written), limits);
     const isForeign = (read: Keyed) => read.reply?.status === 404 && !absent.map(describe).includes(describe(read));
-    this.#result.unreadable = listNodes(reads.filter(isForeign));
+    this.#result.unreadable = hasRouters && !reads.every(shows) ? others : listNodes(reads.filter(isForeign));
   }
 
   async #readMissingKey(): Promise<readonly Keyed[]> {
@@ -329,6 +334,7 @@ class Preflight {
     if (this.#options.definition.clientNodes === "leader") return;
     const answering = listNodes(reads.filter(hasSucceeded));
     const failed = reads.filter(({ node }) => !answering.includes(node));
+    this.#result.failing = listNodes(failed);
     const correction = readers.length === 1 && sameJson(readers, writers) ? "leader" : answering;
     const refused = failed.find(
       (read) => isRefused(read) || (read.error instanceof DefiniteError && read.reply !== null),

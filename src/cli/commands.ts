@@ -37,7 +37,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "init",
-    summary: "create a test suite for your own database",
+    summary: "start your own store and write a test suite for it",
     load: async () => (await import("./init-command.js")).initCommand(),
   },
   {

@@ -1,65 +1,205 @@
-/** `kvtest init`: creates a first test suite for an external database. */
+/** `kvtest init`: starts the user's store, learns its requests, and writes a suite and a CI workflow. */
 
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
-import { Command } from "commander";
-import { SUITE_FILES } from "../spec/config-file.js";
-import { UsageError } from "./exit.js";
-import { defineBuiltIn, requireBuiltIn } from "../spec/database.js";
+import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, relative, resolve } from "node:path";
+import { Command, Option } from "commander";
+import { HAS_PRIVATE_NETWORK } from "../cluster/private-network.js";
+import { findComposeFile } from "../config/compose.js";
+import { invalidValue } from "../config/invalid-value.js";
 import { listMissing } from "../doctor/packages.js";
-import { STARTER_TS, STARTER_YAML, stepsFor, suiteFor, workflowFor } from "../suite/starter.js";
+import { describePreflight } from "../doctor/try-database.js";
+import { EXAMPLES, readCurlLines } from "../init/curl.js";
+import { type Answers, draftDefinition, EXPECTATIONS, usesPeers } from "../init/draft.js";
+import { formatBuiltInSuite, formatOwnSuite, formatWorkflow, listSteps } from "../init/files.js";
+import { fetchRequests, learnReplies } from "../init/learn.js";
+import { OPENAPI_PATHS } from "../init/openapi.js";
+import { SUITE_FILES } from "../spec/config-file.js";
+import { defineBuiltIn, requireBuiltIn } from "../spec/database.js";
+import { readDatabase } from "../spec/test.js";
+import { UsageError } from "./exit.js";
+import { allowOnly } from "./given-options.js";
+import { startTrial } from "./start-trial.js";
 
+const SUITE = "kvtest.config.yaml";
 const WORKFLOW = ".github/workflows/kvtest.yml";
+const START_EXAMPLE = "python3 store.py --port {port} --data {data} --peers {peers}";
 
-interface InitFlags {
+interface InitFlags extends Answers {
   readonly db?: string;
-  readonly yaml?: boolean;
+  readonly openapi?: string;
   readonly workflow: boolean;
 }
 
 export function initCommand(): Command {
   return new Command()
-    .argument("[dir]", "directory", ".")
-    .option("--db <name>", "test a database that kvtest knows")
-    .option("--yaml", "write kvtest.config.yaml instead of kvtest.config.ts")
+    .argument("[dir]", "the folder of the store", ".")
+    .optionsGroup("Nodes:")
+    .option("--compose <file>", "the Compose file (default: that of the folder)")
+    .addOption(
+      new Option("--programs <from>", "where its programs come from (default: images if possible)").choices([
+        "image",
+        "machine",
+      ]),
+    )
+    .option("--start <command>", "without Compose: the command that starts a node")
+    .option("--first <command>", "another command for n1, which then starts before the others")
+    .option("--peer <format>", "one node in {peers} and {nodes} (default: {name}={host}:{port})")
+    .option("--nodes <n>", "the number of nodes (default: 3)")
+    .optionsGroup("Requests:")
+    .option("--write <curl>", "a curl command that writes a key")
+    .option("--read <curl>", "a curl command that reads it")
+    .option(
+      "--openapi <path>",
+      `without those: the OpenAPI document of the nodes (default: ${OPENAPI_PATHS[0]} and others)`,
+    )
+    .optionsGroup("Options:")
+    .option("--expect <model>", "what the store promises, such as causal or converges (default: linearizable)")
+    .option("--db <name>", "test a database that kvtest knows instead")
     .option("--no-workflow", `do not write ${WORKFLOW}`)
     .addHelpText(
       "after",
       `
 Examples:
   kvtest init
+  kvtest init --write "${EXAMPLES.write.replaceAll('"', '\\"')}" --read "${EXAMPLES.read}"
+  kvtest init --start "${START_EXAMPLE}" --peer "http://{host}:{port}"
+  kvtest init --first "./db --http :{port} --raft {host}:{ports.raft} {data}" \\
+    --start "./db --http :{port} --raft {host}:{ports.raft} --join {n1.host}:{n1.port} {data}"
   kvtest init --db postgres
-  kvtest init --yaml services/notes --no-workflow
 
-Lines to adapt are marked with CHANGE. Existing files are not overwritten.`,
+Placeholders: {name} {index} {number} {host} {port} {data} {ports.NAME}, those of another node such as {n1.port},
+{peers} (the other nodes), {nodes} (all), and {peers...} for separate arguments.
+In a terminal it asks for what is missing. Existing files are not overwritten.`,
     )
-    .action((dir: string, flags: InitFlags) => {
-      const isYaml = flags.yaml === true || flags.db !== undefined;
-      const suite = isYaml ? "kvtest.config.yaml" : "kvtest.config.ts";
-      const starter = isYaml ? STARTER_YAML : STARTER_TS;
-      const database = flags.db === undefined ? null : requireBuiltIn(flags.db);
-      const definition = database === null ? null : defineBuiltIn(database);
-      const files = new Map([[suite, database === null ? starter : suiteFor(flags.db ?? "", database)]]);
-      // The workflow uses paths from the root of the repository, which may be another directory.
-      if (flags.workflow)
-        files.set(WORKFLOW, workflowFor(suite, definition === null ? undefined : stepsFor(definition)));
-      const there = [...new Set([...SUITE_FILES, ...files.keys()])].filter(
-        (file) => (flags.workflow || file !== WORKFLOW) && existsSync(join(dir, file)),
-      );
-      if (there.length > 0) {
+    .action(async (dir: string, flags: InitFlags, command: Command) => {
+      allowOnly(command, "db", ["workflow"]);
+      const there = [...SUITE_FILES, ...(flags.workflow ? [WORKFLOW] : [])]
+        .map((file) => join(dir, file))
+        .filter(existsSync);
+      if (there.length > 0)
         throw new UsageError(
           "no file was written:",
-          there.map((file) => `${join(dir, file)}: already exists`),
+          there.map((file) => `${file}: already exists`),
         );
-      }
+      const { suite, steps, next } =
+        flags.db === undefined ? await describeOwnStore(dir, flags) : describeBuiltIn(flags.db);
+      const files = [
+        [SUITE, suite] as const,
+        ...(flags.workflow ? [[WORKFLOW, formatWorkflow(SUITE, steps)] as const] : []),
+      ];
       for (const [file, text] of files) {
         const path = join(dir, file);
         mkdirSync(dirname(path), { recursive: true });
         writeFileSync(path, text, { flag: "wx" });
         process.stdout.write(`wrote ${relative(process.cwd(), resolve(path))}\n`);
       }
-      const first = definition === null ? ["adapt the lines marked with CHANGE"] : listMissing(definition);
-      const run = `npx kvtest ci${dir === "." ? "" : ` ${dir}`}`;
-      process.stdout.write(`\nNext:\n${[...first, run].map((step) => `  ${step}\n`).join("")}`);
+      const commands = [
+        ...(dir === "." ? [] : [`cd ${dir}`]),
+        "npx kvtest run --nemesis partition,kill",
+        "npx kvtest ci",
+      ];
+      process.stdout.write(`\nNext:\n${[...next, ...commands].map((step) => `  ${step}\n`).join("")}`);
     });
+}
+
+function describeBuiltIn(name: string) {
+  const database = requireBuiltIn(name);
+  const definition = defineBuiltIn(database);
+  return { suite: formatBuiltInSuite(name, database), steps: listSteps(definition), next: listMissing(definition) };
+}
+
+async function describeOwnStore(dir: string, given: InitFlags) {
+  if (statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true)
+    throw new UsageError("invalid options:", [invalidValue("dir", dir, "expected the folder of the store")]);
+  const found = given.start === undefined ? findComposeFile(dir) : null;
+  const compose = given.compose ?? (found === null ? undefined : relative(dir, found));
+  const canAsk = process.stdin.isTTY && process.stdout.isTTY && !HAS_PRIVATE_NETWORK;
+  const flags = { ...given, compose, ...(canAsk && (await askForMissing({ ...given, compose }))) };
+  const problems = [
+    ...(flags.compose === undefined && flags.start === undefined
+      ? [`found no Compose file: name one with --compose, or add --start "${START_EXAMPLE}"`]
+      : []),
+    ...(["start", "first", "peer", "nodes"] as const).flatMap((name) =>
+      flags.compose !== undefined && flags[name] !== undefined
+        ? `--${name} cannot be combined with ${flags.compose}`
+        : [],
+    ),
+    ...(flags.programs === undefined || flags.compose !== undefined ? [] : ["--programs requires a Compose file"]),
+    ...((flags.write === undefined) === (flags.read === undefined) ? [] : ["--write and --read require each other"]),
+    ...(flags.write === undefined || flags.openapi === undefined ? [] : ["--openapi has no effect with --write"]),
+    ...(flags.openapi?.startsWith("/") === false
+      ? [invalidValue("--openapi", flags.openapi, "expected a path such as /openapi.json")]
+      : []),
+  ];
+  if (problems.length > 0) throw new UsageError("invalid options:", problems);
+  const pasted = flags.write === undefined ? null : readCurlLines(flags.write, flags.read ?? "");
+  const draft = draftDefinition(basename(resolve(dir)), dir, flags, pasted?.port ?? null);
+  const unknown = { path: "/{key}" };
+  const source = readDatabase({ ...draft, http: pasted?.http ?? { read: unknown, write: unknown } }, resolve(dir));
+  if (!source.ok) throw new UsageError("invalid options:", source.problems);
+  const { learned, result } = await startTrial(source.value, { nodes: flags.nodes }, async (trial, definition) => {
+    const paths = flags.openapi === undefined ? OPENAPI_PATHS : [flags.openapi];
+    const http = pasted?.http ?? (await fetchRequests(trial, paths));
+    if (http === null)
+      throw new UsageError(
+        `found no read and write in an OpenAPI document at ${paths.join(", ")}; paste two requests:`,
+        [`--write "${EXAMPLES.write.replaceAll('"', '\\"')}" --read "${EXAMPLES.read}"`],
+      );
+    const { method = "PUT", path } = http.write;
+    process.stderr.write(`trying ${method} ${path} and ${http.read.method ?? "GET"} ${http.read.path}\n`);
+    return learnReplies(trial, definition, { http });
+  });
+  const expected = `the store is expected to be ${flags.expect ?? "linearizable (--expect, or promises in the file, changes that)"}`;
+  process.stdout.write(`${[...describePreflight(result), expected].join("\n")}\n\n`);
+  const nodes = flags.start === undefined || flags.first !== undefined ? null : Number(flags.nodes ?? 3);
+  return {
+    suite: formatOwnSuite({ ...draft, ...learned }, { nodes, slowestMs: result.slowestMs }),
+    steps: undefined,
+    next: [],
+  };
+}
+
+/** The answers are added to the command line, because the command may start again in private namespaces. */
+async function askForMissing(flags: InitFlags): Promise<Answers> {
+  const { text, select, log } = await import("@clack/prompts");
+  const answers: { [name: string]: string } = {};
+  const keep = async (name: keyof Answers, prompt: Promise<string | symbol | undefined>): Promise<string> => {
+    const answer = (await prompt) ?? "";
+    if (typeof answer === "symbol") throw new UsageError("no file was written", []);
+    if (answer.trim() !== "") answers[name] = answer;
+    return answer.trim();
+  };
+  const validate = (answer = ""): string | undefined => (answer.trim() === "" ? "An answer is required." : undefined);
+  if (flags.compose !== undefined) log.info(`The nodes are the services of ${flags.compose}.`);
+  else if (flags.start === undefined) {
+    const message =
+      "Which command starts a node? kvtest fills in {name} {index} {host} {port} {ports.raft} {data} {peers} {n1.port}";
+    const start = await keep("start", text({ message, placeholder: START_EXAMPLE, validate }));
+    if (flags.first === undefined)
+      await keep(
+        "first",
+        text({ message: "Does the first node, n1, have another command, for example without a join flag? Enter: no" }),
+      );
+    if (flags.peer === undefined && usesPeers(start))
+      await keep(
+        "peer",
+        text({
+          message: "How is one node written in the list of peers?",
+          initialValue: "http://{host}:{port}",
+          validate,
+        }),
+      );
+  }
+  if (flags.write === undefined && flags.openapi === undefined) {
+    const message = "Paste a curl command that writes a key, on one line. Enter: use the store's OpenAPI document";
+    await keep("write", text({ message, placeholder: EXAMPLES.write }));
+  }
+  if (flags.read === undefined && (flags.write ?? answers["write"]) !== undefined)
+    await keep("read", text({ message: "And one that reads it", placeholder: EXAMPLES.read, validate }));
+  if (flags.expect === undefined) {
+    const options = Object.entries(EXPECTATIONS).map(([value, hint]) => ({ value, hint }));
+    await keep("expect", select({ message: "What does the store promise?", options }));
+  }
+  process.argv.push(...Object.entries(answers).map(([name, answer]) => `--${name}=${answer}`));
+  return answers;
 }

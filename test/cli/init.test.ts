@@ -1,37 +1,140 @@
-import { spawnSync } from "node:child_process";
-import { copyFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { execa } from "execa";
+import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { repeatUntil, freshDir, isInvalid, kvtest, listProcesses, repoRoot, kvtestHere } from "./kvtest.js";
+import { findExecutable } from "../../nemesis/index.js";
+import {
+  freshDir,
+  isDecided,
+  isInvalid,
+  kvtest,
+  kvtestHere,
+  listProcesses,
+  program,
+  repeatUntil,
+  repoRoot,
+} from "./kvtest.js";
+import { HAS_NAMESPACES, kvtestAsUser } from "./ordinary-user.js";
 
-const hasPython = spawnSync("python3", ["--version"]).status === 0;
-if (!hasPython) process.stderr.write("python3 is not installed: skipping the test of a first project\n");
+const readDefinition = (dir: string): unknown =>
+  (parse(readFileSync(join(dir, "kvtest.config.yaml"), "utf8")) as { readonly database: unknown }).database;
 
-test("kvtest init writes a suite and a workflow, and never overwrites files", async () => {
-  for (const [words, suite] of [
-    [[], "kvtest.config.ts"],
-    [["--yaml"], "kvtest.config.yaml"],
-  ] as const) {
-    const dir = freshDir();
-    const { exitCode, stdout } = await kvtestHere(["init", ...words], dir);
-    expect([exitCode, stdout]).toEqual([0, expect.stringContaining(`wrote ${suite}`)]);
-    const workflow = parse(readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8")) as { jobs: object };
-    expect(JSON.stringify(workflow.jobs)).toContain(`npx kvtest ci ${suite} --junit kvtest.xml`);
-    // The generated suite is valid before it is adapted.
-    expect(await kvtestHere(["ci", "--list"], dir)).toMatchObject({
-      exitCode: 0,
-      stdout: "no faults\nnetwork partitions\nkilled nodes\nall nodes are killed at once",
+const REQUESTS = [
+  "--write",
+  `curl -X PUT localhost:8000/kv/foo -d '{"value":"bar"}'`,
+  "--read",
+  "curl localhost:8001/kv/foo",
+];
+const SHORT = ["--time-limit", "3", "--rate", "50"];
+
+test.runIf(HAS_NAMESPACES)("from a Compose file and two curl lines, the first run finds the stale reads", async () => {
+  const dir = freshDir();
+  cpSync(join(repoRoot, "test/cluster/fixture/semi-sync"), dir, { recursive: true });
+  const init = await kvtestAsUser(["init", "--programs", "machine", ...REQUESTS], dir);
+  expect([init.exitCode, init.stdout], init.stderr).toEqual([
+    0,
+    expect.stringContaining("writes are accepted by main\n"),
+  ]);
+  expect(readDefinition(dir)).toMatchObject({
+    http: { read: { path: "/kv/{key}", value: "/value" }, write: { path: "/kv/{key}", body: '{"value":"{value}"}' } },
+    writeNodes: "leader",
+    promises: { registers: "linearizable" },
+  });
+  expect(readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8")).toContain("npx kvtest ci kvtest.config.yaml");
+  const run = await repeatUntil(
+    isInvalid,
+    async (seed) => kvtestAsUser(["run", ...SHORT, "--seed", String(seed)], dir),
+    1,
+  );
+  expect([run.exitCode, run.stdout], run.stderr).toEqual([1, expect.stringContaining("stale read")]);
+  expect(listProcesses(dir)).toEqual([]);
+});
+
+function copyStore(dir = freshDir()): string {
+  mkdirSync(dir, { recursive: true });
+  copyFileSync(join(repoRoot, "test/init/elected-store.mjs"), join(dir, "store.mjs"));
+  return dir;
+}
+
+const FIRST = "node store.mjs {host} {port} {ports.peers}";
+
+test("from OpenAPI, a correct store with a second port, a join flag and failing followers passes", async () => {
+  const top = freshDir();
+  const dir = copyStore(join(top, "notes"));
+  const start = ["--first", FIRST, "--start", `${FIRST} {n1.host}:{n1.ports.peers}`, "--nodes", "2"];
+  const init = await kvtest(["init", "notes", ...start, "--no-workflow"], top);
+  expect([init.exitCode, init.stdout], init.stderr).toEqual([0, expect.stringContaining("cd notes\n")]);
+  expect(readdirSync(dir)).toEqual(["kvtest.config.yaml", "store.mjs"]);
+  expect(readDefinition(dir)).toMatchObject({
+    name: "notes",
+    ports: ["peers"],
+    nodes: { n2: { after: ["n1"] } },
+    http: {
+      read: { path: "/get?key={key}", value: "/{key}", absent: ["not found"] },
+      write: { method: "POST", path: "/set", ok: [{ "/status": "ok" }] },
+    },
+    clientNodes: "leader",
+    writeNodes: "leader",
+  });
+  const run = await repeatUntil(isDecided, async (seed) => kvtest(["run", ...SHORT, "--seed", String(seed)], dir), 1);
+  expect(run.exitCode, run.stdout + run.stderr).toBe(0);
+  expect(readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8")).not.toMatch(/"write".*not the leader/);
+});
+
+// `script` gives it a terminal.
+test.runIf(process.platform === "linux" && findExecutable("script") !== null)(
+  "in a terminal it asks for what is missing",
+  async () => {
+    const dir = copyStore();
+    const line = `stty cols 200 rows 50; ${process.execPath} ${program} init --nodes 1`;
+    const running = execa("script", ["-qec", line, "/dev/null"], { cwd: dir, reject: false, env: { NO_COLOR: "1" } });
+    const dialogue = [
+      ["starts a node", FIRST],
+      ["another command", ""],
+      ["writes a key", `curl localhost/set -d '{"key":"a","value":"b"}'`],
+      ["reads it", "curl localhost/get?key=a"],
+      ["promise", "\u001B[A"],
+    ];
+    let output = "";
+    running.stdout.on("data", (chunk) => {
+      output += String(chunk);
+      if (dialogue[0] !== undefined && output.includes(dialogue[0][0]!))
+        running.stdin.write(`${dialogue.shift()![1]}\r`);
     });
+    expect((await running).exitCode, output).toBe(0);
+    expect(readDefinition(dir)).toMatchObject({ start: { command: "node" }, promises: { registers: null } });
+  },
+);
 
-    writeFileSync(join(dir, suite), "mine");
-    const again = await kvtestHere(["init", ...words], dir);
-    expect(again.exitCode).toBe(254);
-    expect(again.stderr).toContain(`${suite}: already exists`);
-    expect(readFileSync(join(dir, suite), "utf8")).toBe("mine");
-    // A second suite in another format is not added either.
-    expect((await kvtestHere(["init", words.length === 0 ? "--yaml" : "--no-workflow"], dir)).exitCode).toBe(254);
-  }
+test("if the store does not fit, no file is written", async () => {
+  const dir = copyStore();
+  const { exitCode, stderr } = await kvtest(["init", "--start", FIRST, "--nodes", "1", ...REQUESTS], dir);
+  expect([exitCode, stderr]).toEqual([
+    254,
+    expect.stringMatching(/no node accepted a write\n.*PUT \/kv\/kvtest.*\n.*404/),
+  ]);
+  expect(readdirSync(dir)).toEqual(["store.mjs"]);
+});
+
+test.each([
+  [[], "found no Compose file"],
+  [["--start", "x", "--write", "curl localhost"], "--write and --read require each other"],
+  [["--start", "x", "--compose", "c.yaml"], "--start cannot be combined with c.yaml"],
+  [["--start", "x", "--expect", "strong!"], 'invalid value for --expect: "strong!"'],
+  [["--start", "x {prot}"], "unknown placeholder {prot}"],
+  [["--db", "redis", "--start", "x"], "--start has no effect with --db"],
+])("kvtest init %j is refused before anything starts", async (args, says) => {
+  const { exitCode, stderr } = await kvtestHere(["init", ...args], freshDir());
+  expect([exitCode, stderr]).toEqual([254, expect.stringContaining(says)]);
+});
+
+test("kvtest init never overwrites a suite, and adds none in another format", async () => {
+  const dir = freshDir();
+  writeFileSync(join(dir, "kvtest.config.ts"), "mine");
+  const { exitCode, stderr } = await kvtestHere(["init", "--db", "redis"], dir);
+  expect([exitCode, stderr]).toEqual([254, expect.stringContaining("kvtest.config.ts: already exists")]);
+  expect(existsSync(join(dir, "kvtest.config.yaml"))).toBe(false);
 });
 
 test("kvtest init --db writes a suite that needs no changes", async () => {
@@ -45,53 +148,4 @@ test("kvtest init --db writes a suite that needs no changes", async () => {
   );
   const unknown = await kvtestHere(["init", "--db", "oracle"], freshDir());
   expect([unknown.exitCode, unknown.stderr]).toEqual([254, expect.stringContaining("expected one of etcd, redis")]);
-});
-
-test("kvtest init works in another folder and without a workflow", async () => {
-  const dir = freshDir();
-  const { exitCode, stdout } = await kvtestHere(["init", "services/notes", "--no-workflow"], dir);
-  expect([exitCode, stdout]).toEqual([0, expect.stringContaining("npx kvtest ci services/notes")]);
-  expect(existsSync(join(dir, "services/notes/kvtest.config.ts"))).toBe(true);
-  expect(existsSync(join(dir, "services/notes/.github"))).toBe(false);
-});
-
-/** Adapts the generated suite as its comments say. */
-async function project(store: readonly string[]): Promise<string> {
-  const dir = freshDir();
-  copyFileSync(join(repoRoot, "test/suite/fixture/store.py"), join(dir, "store.py"));
-  await kvtestHere(["init"], dir);
-  const file = join(dir, "kvtest.config.ts");
-  const text = readFileSync(file, "utf8")
-    .replace('command: "./my-store"', 'command: "python3"')
-    .replace('args: ["--name"', `args: ["store.py", ${store.map((word) => `"${word}", `).join("")}"--name"`)
-    .replace('// cas: { method: "POST", path: "/kv/{key}/cas"', 'cas: { method: "POST", path: "/kv/{key}"')
-    .replace('// dump: { path: "/dump" }, ', 'dump: { path: "/dump" }, //')
-    .replace('// { name: "limits"', '{ name: "limits"')
-    .replace('timeLimit: "10s"', 'timeLimit: "2s", allowVacuous: true');
-  writeFileSync(file, text);
-  return dir;
-}
-
-describe.skipIf(!hasPython)("a first project", () => {
-  test("passes for a correct store", async () => {
-    const dir = await project([]);
-    const { exitCode, stdout, stderr } = await kvtest(["ci", "--junit", "kvtest.xml"], dir);
-    expect(stdout, stderr).toContain("5 passed (seed");
-    expect(exitCode).toBe(0);
-    expect(readFileSync(join(dir, "kvtest.xml"), "utf8")).toContain('tests="5" failures="0" errors="0"');
-    expect(listProcesses(dir)).toEqual([]);
-  });
-
-  test("fails for a store with stale reads", async () => {
-    const dir = await project(["--local-reads"]);
-    const words = ["ci", "--only", "no faults", "--junit", "kvtest.xml"];
-    const { exitCode, stdout } = await repeatUntil(
-      isInvalid,
-      async (n) => kvtest([...words, "--seed", String(n)], dir),
-      1,
-    );
-    expect(exitCode).toBe(1);
-    expect(stdout).toMatch(/FAIL +no faults\n +not linearizable: key k/);
-    expect(readFileSync(join(dir, "kvtest.xml"), "utf8")).toContain('tests="1" failures="1" errors="0"');
-  });
 });

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// A linearizable store (ABD: every operation uses a majority) with the interface that `kvtest init` assumes.
+// A linearizable store (ABD: every operation uses a majority) with an HTTP interface.
 // DEFECT switches on one defect; `broken-stores.ts` lists them. With EVENTUAL, nodes answer reads from their own state.
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";

@@ -1,6 +1,6 @@
 /** The defects of `broken-store.mjs`, and the suite of `kvtest init` for it. */
 
-import { copyFileSync } from "node:fs";
+import { copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { freshDir, kvtest, program, repoRoot } from "../cli/kvtest.js";
@@ -47,11 +47,29 @@ export const DEFECTS: { readonly [defect: string]: readonly [test: string | null
 export const listExitCodes = (defect: string): readonly (number | undefined)[] =>
   defect === "reads-nothing" ? [254] : [1, 2];
 
+const copyStore = (): string => {
+  const dir = join(freshDir(), "my-store");
+  mkdirSync(dir);
+  copyFileSync(join(repoRoot, "test/run/broken-store.mjs"), join(dir, "my-store"));
+  return dir;
+};
+
+/** Written once, for the store without a defect. */
+let suite: Promise<string> | null = null;
+
+async function createSuite(): Promise<string> {
+  const dir = copyStore();
+  const start = "./my-store --name {name} --port {port} --data {data} --peers {peers}";
+  const requests = ["--write", "curl -X PUT localhost/kv/a -d 1", "--read", "curl localhost/kv/a"];
+  const { exitCode, stderr } = await kvtest(["init", "--start", start, ...requests], dir);
+  if (exitCode !== 0) throw new Error(stderr);
+  return join(dir, "kvtest.config.yaml");
+}
+
 /** A folder with the store and the unchanged suite. */
 export async function createProject(): Promise<string> {
-  const dir = freshDir();
-  copyFileSync(join(repoRoot, "test/run/broken-store.mjs"), join(dir, "my-store"));
-  await kvtest(["init", "--yaml"], dir);
+  const dir = copyStore();
+  copyFileSync(await (suite ??= createSuite()), join(dir, "kvtest.config.yaml"));
   return dir;
 }
 

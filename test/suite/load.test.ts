@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { suiteFor } from "../../src/suite/starter.js";
+import { formatBuiltInSuite } from "../../src/init/files.js";
 import { DATABASES } from "../../src/database/catalogue.js";
 import { type LoadedSuite, loadSuite } from "../../src/suite/load.js";
 import { freshDir } from "../cli/kvtest.js";
@@ -64,7 +64,7 @@ test("a suite in YAML is parsed, and its tests override the common flags", async
 });
 
 test.each(Object.entries(DATABASES))("the suite that kvtest init --db %s writes is valid", async (name, database) => {
-  const { suite } = await loadValid("kvtest.config.yaml", suiteFor(name, database));
+  const { suite } = await loadValid("kvtest.config.yaml", formatBuiltInSuite(name, database));
   expect(suite.tests.map(({ code }) => code.database.name)).toEqual(Array(4).fill(name));
 });
 
