@@ -90,6 +90,9 @@ function parseVariables(texts: readonly string[]): ParseResult<{ readonly [name:
   const problems = [
     ...findRepeatedNames("--set", texts),
     ...texts
+      .filter((text) => /^[^=]*=\d+\.\.\d+$/.test(text))
+      .map((text) => invalidValue("--set", text, "expected one value; kvtest sweep takes ranges")),
+    ...texts
       .filter((text) => !/^[\w.-]+=/.test(text))
       .map((text) => invalidValue("--set", text, "expected NAME=VALUE")),
   ];

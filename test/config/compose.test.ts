@@ -214,6 +214,7 @@ describe("a setting", () => {
       { set: ["QUORUN=2"] },
       'for --set: "QUORUN=2" (expected one of QUORUM, TOKEN, Q, DELAY, LEVEL',
     ],
+    [{ compose: "compose.yaml" }, { set: ["QUORUM=1..5"] }, "kvtest sweep takes ranges"],
     [{ compose: "compose.yaml" }, { nodes: "3" }, "db has 2: leader, copy"],
     [{ compose: "compose.yml" }, {}, '"compose.yml" (no such file'],
     [{ compose: "compose.yaml", nodes: { cpoy: { port: 1 } } }, {}, '"cpoy" (expected one of leader, copy)'],
