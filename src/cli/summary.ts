@@ -87,8 +87,10 @@ function describeOutcome(
   const worst = verdicts.filter((verdict) => verdict.status === status && claims.includes(verdict.checker));
   if (status === "valid") {
     const coverage = worst.find(({ checker }) => checker === "not-vacuous");
+    // The measurements below count only the main phase.
+    const scope = coverage !== undefined && claims.includes("completed") ? "With the final reads: " : "";
     const held = worst.filter((verdict) => !isEvidence(verdict)).map(nameProperty);
-    return { title: held.join(", "), cause: coverage?.because ?? "", picture: [] };
+    return { title: held.join(", "), cause: `${scope}${coverage?.because ?? ""}`, picture: [] };
   }
   const missing = worst.filter(isEvidence);
   if (status === "unknown" && missing.length > 0) {

@@ -109,14 +109,14 @@ export function createSqlClient(
         // Without a commit nothing happens, whether or not the rollback arrives.
         await session.query("rollback").catch(() => session.close());
         const message = errorMessage(error);
-        throw error instanceof DefiniteError ? error : new DefiniteError("conflict", `not committed: ${message}`);
+        throw error instanceof DefiniteError ? error : new DefiniteError("unreachable", `not committed: ${message}`);
       }
       try {
         await query("commit");
       } catch (error) {
         session.close();
         if (error instanceof DefiniteError || !isReadOnlyTxn(steps)) throw error;
-        throw new DefiniteError("conflict", `not committed: ${String(error)}`);
+        throw new DefiniteError("unreachable", `not committed: ${String(error)}`);
       }
       return results;
     },

@@ -1,79 +1,142 @@
-/** The latency plot of the panel: quantiles over time for each kind of operation, drawn by vega-lite. */
+/**
+ * The vega-lite specifications of the latency and throughput plots. They contain no data: the page computes it for the
+ * visible range (`page/plots.ts`), and sets the width and the domains.
+ */
 
 import type { TopLevelSpec } from "vega-lite";
-import type { PerformanceDetails } from "../../checker/run/performance-details.js";
-import { truncate } from "./chart/format.js";
 import type { Payload } from "./payload.js";
-import { quantileColumns } from "./plot-data.js";
+import { OUTCOMES, PERCENTILES, PLOT_HEIGHTS } from "./plot-legend.js";
 
-export const buildLatencyPlot = async (
-  statistics: PerformanceDetails | null,
-  end: number,
-): Promise<Payload["plots"]> => {
-  const panels = (["read", "write"] as const).filter((kind) => (statistics?.[kind]?.windows.length ?? 0) > 0);
-  if (statistics === null || panels.length === 0) return [];
+export async function compilePlots(): Promise<NonNullable<Payload["plots"]>> {
   // Imported late, because it takes a third of a second that other commands need not spend.
   const { compile } = await import("vega-lite");
-  const { spec } = compile(
-    latencySpec(
-      panels.map((f) => truncate(f, 24)),
-      end / 1e9,
-    ),
-  );
-  return [{ id: "latency", spec, data: { quantiles: quantileColumns(statistics, panels) } }];
-};
+  return { latency: compile(LATENCY).spec, throughput: compile(THROUGHPUT).spec };
+}
 
 /** Colours are the page's CSS variables; its script replaces them by the values of the theme. */
-const latencySpec = (panels: readonly string[], seconds: number): TopLevelSpec => ({
-  width: 240,
+const SHARED = {
+  width: 100,
+  autosize: "none",
   background: "transparent",
-  data: { name: "quantiles" },
-  spacing: 18,
+  params: [
+    { name: "range", value: [0, 1] },
+    { name: "extent", value: [1, 10] },
+    { name: "ticks", value: [1, 10] },
+  ],
   config: {
-    view: { stroke: "var(--line)" },
+    aria: false,
+    font: "var(--font)",
+    view: { stroke: null },
     axis: {
+      title: null,
       labelColor: "var(--dim)",
-      titleColor: "var(--dim)",
+      labelFontSize: 11,
       gridColor: "var(--line)",
-      domainColor: "var(--line)",
-      tickColor: "var(--line)",
+      domain: false,
+      ticks: false,
+      labelPadding: 6,
     },
-    title: { color: "var(--ink)", anchor: "start", fontSize: 12 },
   },
-  vconcat: panels.map((name, panel) => ({
-    title: name,
-    width: 240,
-    height: 90,
-    transform: [{ filter: `datum.panel === ${panel}` }],
-    mark: { type: "line" as const, strokeWidth: 1.5, clip: true, tooltip: { content: "data" as const } },
-    encoding: {
-      x: {
-        field: "t",
-        type: "quantitative",
-        scale: { domain: [0, seconds], nice: false },
-        axis: { title: panel === panels.length - 1 ? "seconds" : null, grid: false, tickCount: 5 },
-      },
-      y: { field: "ms", type: "quantitative", scale: { type: "log" }, axis: { title: "ms", tickCount: 3 } },
-      detail: { field: "run", type: "nominal" },
-      color: {
-        field: "q",
-        type: "nominal",
-        scale: { domain: ["p50", "p95", "p99"], range: ["var(--quiet)", "var(--write)", "var(--ink)"] },
-        legend: null,
-      },
-      strokeDash: {
-        field: "q",
-        type: "nominal",
-        scale: {
-          domain: ["p50", "p95", "p99"],
-          range: [
-            [1, 0],
-            [6, 3],
-            [2, 2],
-          ],
+} satisfies Partial<TopLevelSpec>;
+
+const time = (field: string, hasLabels: boolean) =>
+  ({
+    field,
+    type: "quantitative",
+    scale: { domain: { expr: "range" }, nice: false, zero: false },
+    axis: { labels: hasLabels, labelExpr: "datum.label + ' s'", tickCount: { expr: "ceil(width / 90)" }, title: null },
+  }) as const;
+
+const colour = (field: string, legend: readonly { readonly name: string; readonly colour: string }[]) =>
+  ({
+    field,
+    type: "nominal",
+    scale: { domain: legend.map(({ name }) => name), range: legend.map((one) => `var(--${one.colour})`) },
+    legend: null,
+  }) as const;
+
+const faultBands = (hasLabels: boolean) =>
+  ({
+    data: { name: "faults" },
+    mark: { type: "rect", clip: true, color: "var(--fault-soft)" },
+    encoding: { x: time("from", hasLabels), x2: { field: "to" }, tooltip: { field: "name" } },
+  }) as const;
+
+const MS = {
+  field: "ms",
+  type: "quantitative",
+  scale: { type: "log", domain: { expr: "extent" }, nice: false, clamp: true },
+  axis: {
+    values: { expr: "ticks" },
+    labelExpr: "datum.value < 1000 ? datum.value + ' ms' : datum.value / 1000 + ' s'",
+    title: null,
+  },
+} as const;
+
+const LATENCY: TopLevelSpec = {
+  ...SHARED,
+  height: PLOT_HEIGHTS.latency,
+  layer: [
+    faultBands(false),
+    {
+      data: { name: "faults" },
+      transform: [{ filter: "datum.isNamed" }],
+      mark: { type: "text", clip: true, align: "left", dx: 4, y: 8, fontSize: 11, color: "var(--fault)" },
+      encoding: { x: time("from", false), text: { field: "name" } },
+    },
+    {
+      data: { name: "points" },
+      mark: { type: "point", filled: true, clip: true },
+      encoding: {
+        x: time("at", false),
+        y: MS,
+        color: colour("outcome", OUTCOMES),
+        shape: {
+          field: "outcome",
+          type: "nominal",
+          scale: { domain: OUTCOMES.map(({ name }) => name), range: OUTCOMES.map(({ shape }) => shape) },
+          legend: null,
         },
-        legend: null,
+        size: { field: "size", type: "quantitative", scale: null },
+        opacity: { field: "opacity", type: "quantitative", scale: null },
       },
     },
-  })),
-});
+    {
+      data: { name: "percentiles" },
+      mark: { type: "rule", clip: true, strokeWidth: 2 },
+      encoding: {
+        x: time("from", false),
+        x2: { field: "to" },
+        y: MS,
+        stroke: colour("name", PERCENTILES),
+        strokeDash: { condition: { test: "datum.isLowerBound", value: [3, 2] }, value: [1, 0] },
+        tooltip: { field: "text" },
+      },
+    },
+  ],
+};
+
+const THROUGHPUT: TopLevelSpec = {
+  ...SHARED,
+  height: PLOT_HEIGHTS.throughput,
+  layer: [
+    faultBands(true),
+    {
+      data: { name: "rates" },
+      mark: { type: "rect", clip: true, x2Offset: -1 },
+      encoding: {
+        x: time("from", true),
+        x2: { field: "to" },
+        y: {
+          field: "low",
+          type: "quantitative",
+          scale: { domain: { expr: "extent" }, nice: false },
+          axis: { tickCount: 2, labelExpr: "datum.label + '/s'", format: "~s", title: null },
+        },
+        y2: { field: "high" },
+        color: colour("outcome", OUTCOMES),
+        tooltip: { field: "text" },
+      },
+    },
+  ],
+};

@@ -1,12 +1,13 @@
 /**
  * A compact encoding of all operations of a history, for the page's timeline and latency plot.
  *
- * As a JSON object an operation takes about 200 bytes; here it is one number in each of eleven columns. Ascending
+ * As a JSON object an operation takes about 200 bytes; here it is one number in each of fourteen columns. Ascending
  * columns are stored as differences. Each column is stored byte plane by byte plane (all lowest bytes, then all second
  * ones, ...), without planes that are all zero. Neighbouring bytes are then similar, which deflate compresses well.
  */
 
-import type { Operation } from "../../checker/history/operation.js";
+import type { History, Operation } from "../../checker/history/operation.js";
+import { classifyOperations } from "../../checker/run/samples.js";
 import { truncate, formatOperation, toShownOperation } from "./chart/format.js";
 
 const COLUMNS = [
@@ -21,6 +22,9 @@ const COLUMNS = [
   "node",
   "what",
   "error",
+  "measured",
+  "unsentReads",
+  "unsentWrites",
 ] as const;
 type ColumnName = (typeof COLUMNS)[number];
 
@@ -60,6 +64,11 @@ export interface OperationColumns {
   readonly node: Uint32Array;
   readonly what: Uint32Array;
   readonly error: Uint32Array;
+  /** As in `Samples`. */
+  readonly result: Uint32Array;
+  readonly isWrite: Uint32Array;
+  readonly isRejected: Uint32Array;
+  readonly unsent: { readonly read: Uint32Array; readonly write: Uint32Array };
   /** The text with this number in the column; "" for 0. */
   textOf(name: TextName, number: number): string;
   /** All texts, indexed by number. Decodes them on the first call, which is slow for millions. */
@@ -71,7 +80,11 @@ export const NO_COMPLETION = 0xffff_ffff;
 /** Longer texts are truncated. */
 const TEXT_MAX = { f: 30, key: 80, node: 40, what: 120, error: 160 } as const;
 
-export const packOperations = (operations: readonly Operation[]): PackedOperations => {
+/** Leaves out dumps. */
+export const packOperations = (history: History): PackedOperations => {
+  const { result, isWrite, isRejected, unsent } = classifyOperations(history);
+  const rows = history.operations.flatMap(({ f }, row) => (f === "dump" ? [] : row));
+  const operations = rows.map((row) => history.operations[row]!);
   const size = operations.length;
   let last = 0;
   for (const op of operations) last = Math.max(last, op.invokedTime, op.completedTime ?? 0);
@@ -80,7 +93,9 @@ export const packOperations = (operations: readonly Operation[]): PackedOperatio
   const units = (ns: number): number => Math.max(0, Math.round(ns / unitNs));
   const texts = TEXTS.map((name) => new Texts(TEXT_MAX[name]));
   const [f, key, node, what, error] = texts;
-  const columns: { readonly [name in ColumnName]: (op: Operation, before: Operation | undefined) => number } = {
+  const columns: {
+    readonly [name in ColumnName]: (op: Operation, before: Operation | undefined, row: number) => number;
+  } = {
     invoked: (op, before) => op.invoked - (before?.invoked ?? 0),
     completed: (op) => (op.completed === null ? 0 : op.completed - op.invoked),
     start: (op, before) => zigzag(units(op.invokedTime) - units(before?.invokedTime ?? 0)),
@@ -93,9 +108,12 @@ export const packOperations = (operations: readonly Operation[]): PackedOperatio
     node: (op) => node?.numberOf(op.node) ?? 0,
     what: (op) => what?.numberOf(formatOperation(toShownOperation(op), TEXT_MAX.what)) ?? 0,
     error: (op) => error?.numberOf(op.error) ?? 0,
+    measured: (_, __, row) => (result[row]! << 2) | (isRejected[row]! << 1) | isWrite[row]!,
+    unsentReads: (_, __, row) => unsent?.read[row] ?? 0,
+    unsentWrites: (_, __, row) => unsent?.write[row] ?? 0,
   };
   const planes = COLUMNS.map((name) =>
-    planesOf(Uint32Array.from(operations, (op, i) => columns[name](op, operations[i - 1]))),
+    planesOf(Uint32Array.from(operations, (op, i) => columns[name](op, operations[i - 1], rows[i]!))),
   );
   const encoded = texts.map((each) => each.bytes());
   return {
@@ -144,6 +162,10 @@ export const unpackOperations = (packed: PackedOperations): OperationColumns => 
     node: of("node"),
     what: of("what"),
     error: of("error"),
+    result: of("measured").map((bits) => bits >> 2),
+    isRejected: of("measured").map((bits) => (bits >> 1) & 1),
+    isWrite: of("measured").map((bits) => bits & 1),
+    unsent: { read: of("unsentReads"), write: of("unsentWrites") },
     textOf: (name, number) => texts.get(name)?.at(number) ?? "",
     textsOf: (name) => texts.get(name)?.all() ?? [""],
   };

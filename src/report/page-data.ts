@@ -18,7 +18,7 @@ import { chooseMessageFormat } from "./message-format.js";
 import { listMessages, type MessageFormat } from "./messages.js";
 import type { RecordedMessage } from "../config/message.js";
 import type { Check, FaultOnPage, MessageOnPage, Payload, StaleReads, Summary } from "./payload.js";
-import { buildLatencyPlot } from "./latency-plot.js";
+import { compilePlots } from "./latency-plot.js";
 import type { ReportInput } from "./report-input.js";
 import {
   countFaults,
@@ -29,6 +29,8 @@ import {
   proofOf,
 } from "./violations.js";
 import { isEvidence } from "../../checker/judge.js";
+import type { PerformanceDetails } from "../../checker/run/performance-details.js";
+import { describeAvailability } from "../../checker/run/performance-text.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { describeLostWrites } from "../../checker/run/lost-writes.js";
 
@@ -43,10 +45,11 @@ export const buildPageContent = async (input: ReportInput): Promise<PageContent>
   const recorded = collectFaults(history, schedule);
   const operations = history.operations.filter(({ f }) => f !== "dump");
   const end = endOfHistory({ ...history, operations });
-  const packed = packOperations(operations);
+  const packed = packOperations(history);
+  const performance = measurePerformance(history);
   const { bytes: _, ...head } = packed;
   const nodes = config?.nodes ?? [...new Set(operations.flatMap(({ node }) => node ?? []))].sort();
-  const faults = recorded.map((fault) => describeFaultOnPage(fault, { nodes, end, operations }));
+  const faults = recorded.map((fault) => describeFaultOnPage(fault, { nodes, end, operations, performance }));
   const violations = input.violations ?? describeViolations(input);
   const format = chooseMessageFormat(config);
   return {
@@ -77,7 +80,9 @@ export const buildPageContent = async (input: ReportInput): Promise<PageContent>
           : COMMON_FAULTS.filter((kind) => !faults.some((fault) => fault.kind === kind)),
       setup: config === null ? [["History", title]] : describeSetup(config),
       logs: input.logs ?? [],
-      plots: await buildLatencyPlot(measurePerformance(history), end),
+      service: describeAvailability(performance),
+      outages: { read: performance.read?.outages ?? null, write: performance.write?.outages ?? null },
+      plots: performance.span === null ? null : await compilePlots(),
       packed: head,
     },
   };
@@ -161,10 +166,13 @@ const describeMessages = (
 interface FaultContext {
   readonly nodes: readonly string[];
   readonly end: number;
+  readonly performance: PerformanceDetails;
   readonly operations: readonly Operation[];
 }
 
-const describeFaultOnPage = (fault: RecordedFault, { nodes, end, operations }: FaultContext): FaultOnPage => {
+const describeFaultOnPage = (fault: RecordedFault, context: FaultContext): FaultOnPage => {
+  const { nodes, end, operations, performance } = context;
+  const measured = performance.faults.find((one) => one.id === fault.id);
   const { id, kind, begin, done, evidence } = fault;
   const until = fault.end?.time ?? end;
   const links = new Set(cutLinks(fault).map(({ from, to }) => [from, to].sort().join("\n")));
@@ -184,6 +192,7 @@ const describeFaultOnPage = (fault: RecordedFault, { nodes, end, operations }: F
     operations: operations.filter(
       (op) => op.invokedTime <= until && (op.completedTime ?? Number.POSITIVE_INFINITY) >= begin.time,
     ).length,
+    impact: { read: measured?.read ?? null, write: measured?.write ?? null },
   };
 };
 
@@ -345,7 +354,10 @@ const describeRest = ({ details: { converges, fresh, lostWrites } }: SummaryCont
         ]
       : []),
     ...(fresh !== null && fresh.stale === 0 && fresh.reads > 0
-      ? [`None of ${formatNumber(fresh.reads)} reads was stale.`]
+      ? [`None of ${formatNumber(fresh.reads)} checked reads was stale.`]
+      : []),
+    ...(fresh !== null && fresh.inversions > 0
+      ? [`${formatCount(fresh.inversions, "read")} missed only a write in progress that another read had returned.`]
       : []),
     `Lost writes: ${describeLostWrites(lostWrites)}.`,
   ];

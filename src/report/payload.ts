@@ -1,10 +1,10 @@
 /** The data of a report page. The page's script and the functions that render its parts share this type. */
 
+import type { ByKind, FaultImpact, TimeRange } from "../../checker/run/performance-details.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { NodeLog } from "./report-input.js";
 import type { PackedOperations } from "./packed.js";
 import type { DatabaseInfo } from "../config/config.js";
-import type { PlotColumns } from "./plot-data.js";
 import type { Sentence } from "./sentence.js";
 import type { Trace } from "./trace.js";
 import type { IllustratedViolation } from "./violations.js";
@@ -40,12 +40,12 @@ export interface Payload {
   readonly setup: readonly (readonly [name: string, value: string])[];
   /** What the nodes of a Maelstrom test wrote to standard error. */
   readonly logs: readonly NodeLog[];
-  readonly plots: readonly {
-    readonly id: string;
-    /** A vega specification. */
-    readonly spec: object;
-    readonly data: { readonly [name: string]: PlotColumns };
-  }[];
+  /** How available reads and writes were, in words; empty: not measured. */
+  readonly service: string;
+  /** Periods in which no client was served. */
+  readonly outages: ByKind<readonly TimeRange[]>;
+  /** Vega specifications; null: the history has no times. */
+  readonly plots: { readonly latency: object; readonly throughput: object } | null;
   /** Describes the content of the element `columns`: the operations, deflated and in base64. */
   readonly packed: Omit<PackedOperations, "bytes">;
 }
@@ -92,6 +92,7 @@ export interface FaultOnPage {
   readonly evidence: string;
   /** Number of operations in progress meanwhile. */
   readonly operations: number;
+  readonly impact: ByKind<FaultImpact>;
 }
 
 export interface StaleReads {

@@ -1,10 +1,12 @@
 /** Renders the body and the data of a report page. Pure: used by Node and by the viewer. */
 
+import { measurePerformance } from "../../checker/run/performance.js";
 import { type Html, html } from "./chart/html.js";
 import type { PackedOperations } from "./packed.js";
 import { buildPageContent } from "./page-data.js";
 import { renderHeader } from "./head.js";
 import type { Payload } from "./payload.js";
+import { renderPerformance } from "./performance-section.js";
 import type { ReportInput } from "./report-input.js";
 import { describeExample, renderChecks, renderExample, renderVerdict, renderWhy } from "./sections.js";
 
@@ -16,14 +18,14 @@ export interface RenderedReport {
 
 export const renderReportParts = async (input: ReportInput): Promise<RenderedReport> => {
   const { payload, packed } = await buildPageContent(input);
-  return { payload, packed, body: renderBody(payload, input.notes ?? []) };
+  return { payload, packed, body: renderBody(payload, input) };
 };
 
 /** The width at which the picture is drawn for readers without scripts. */
 const PICTURE_WIDTH = 880;
 
 /** What the page shows without its script. The script fills the timeline and the other tabs. */
-const renderBody = (payload: Payload, notes: readonly string[]): Html => {
+const renderBody = (payload: Payload, { history, notes = [] }: ReportInput): Html => {
   const [title, note] = describeExample(payload, 0);
   return html`<div id="report">
 <a class="skip" href="#plot">Skip to the timeline</a>
@@ -52,6 +54,7 @@ ${notes.length === 0 ? null : html`<h2>How the file was read</h2>${notes.map((no
 </section>
 <aside id="panel" aria-label="Details"><div role="tablist" id="tabs" aria-label="Details"></div><div id="details" role="tabpanel" tabindex="0" aria-label="Details">${renderWhy(payload, 0)}</div></aside>
 </main>
+${renderPerformance(measurePerformance(history))}
 <dialog id="shortcuts" aria-label="Keyboard shortcuts"></dialog>
 <div id="announce" class="sr" aria-live="polite"></div>
 </div>`;

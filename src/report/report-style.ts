@@ -1,24 +1,25 @@
 /**
- * Style of the report page. At 1280 x 900 only the panel scrolls; below 1000 px the page is one column. Colours are never
+ * Style of the report page. The verdict and the timeline fill the first screen, and the plots follow; below 1000 px the page is one column. Colours are never
  * the only distinction: shape, height or a word repeats them.
  */
+
+import { OUTCOMES, PERCENTILES, PLOT_HEIGHTS } from "./plot-legend.js";
 
 export const REPORT_STYLE = `
 :root{color-scheme:light dark;
 --bg:#fff;--soft:#f5f6f8;--ink:#15181d;--dim:#5a626e;--line:#dfe3e8;--edge:#7a8491;
 --bad:#c0320c;--bad-soft:#fdece6;--good:#0b7557;--warn:#8a5a00;--on:#fff;
---write:#2463c4;--read:#738295;--quiet:#7a8695;--cas:#173f80;--fault:#71559c;--fault-soft:#efeaf6;--focus:#2463c4;
+--unsure:#d98a00;--unsent:#e9b9a8;--tail:#b0248f;--write:#2463c4;--quiet:#7a8695;--cas:#173f80;--fault:#71559c;--fault-soft:#efeaf6;--focus:#2463c4;
 --font:Inter,system-ui,-apple-system,"Segoe UI",Roboto,sans-serif;--mono:ui-monospace,SFMono-Regular,Menlo,Consolas,"Liberation Mono",monospace}
 @media (prefers-color-scheme:dark){:root:not([data-theme=light]){
 --bg:#101318;--soft:#191d24;--ink:#eceef1;--dim:#a2abb8;--line:#2b313a;--edge:#717b89;
 --bad:#ff8b66;--bad-soft:#3a1d14;--good:#53c7a1;--warn:#e2b04d;--on:#15181d;
---write:#6ca4ff;--read:#75849a;--quiet:#667280;--cas:#b5d0ff;--fault:#b89ee2;--fault-soft:#231e30;--focus:#8cb8ff}}
+--unsure:#e2b04d;--unsent:#74453a;--tail:#f58ad9;--write:#6ca4ff;--quiet:#667280;--cas:#b5d0ff;--fault:#b89ee2;--fault-soft:#231e30;--focus:#8cb8ff}}
 *{box-sizing:border-box}
 [hidden]{display:none!important}
-html,body{margin:0;height:100%}
+html,body{margin:0}
 body{background:var(--bg);color:var(--ink);font:13px/1.5 var(--font);font-variant-numeric:tabular-nums;overflow-wrap:anywhere}
-#report{height:100vh;display:flex;flex-direction:column}
-h1,h2,p,ol,ul,dl,dd{margin:0;padding:0}
+h1,h2,h3,p,ol,ul,dl,dd{margin:0;padding:0}
 ol,ul{list-style:none}
 button{font:inherit;color:inherit;background:none;border:1px solid var(--line);border-radius:6px;padding:2px 9px;min-height:26px;cursor:pointer;white-space:nowrap}
 button:hover{border-color:var(--edge)}
@@ -45,7 +46,7 @@ pre{margin:0 0 6px;white-space:pre-wrap;background:var(--soft);padding:9px 11px;
 
 .top{display:flex;align-items:center;gap:8px;padding:7px 20px;border-bottom:1px solid var(--line)}
 .top span{flex:1;color:var(--dim);overflow:hidden;white-space:nowrap;text-overflow:ellipsis}
-main{flex:1;min-height:720px;display:grid;grid-template:"verdict checks" auto "example panel" auto "timeline panel" minmax(0,1fr)/minmax(0,1fr) 344px}
+main{height:calc(100vh - 41px);min-height:720px;display:grid;grid-template:"verdict checks" auto "example panel" auto "timeline panel" minmax(0,1fr)/minmax(0,1fr) 344px}
 #verdict{grid-area:verdict;padding:18px 24px 16px 20px;min-width:0}
 #checks{grid-area:checks;padding:22px 20px 14px;border-left:1px solid var(--line)}
 #example{grid-area:example;padding:10px 0 8px 20px;border-top:1px solid var(--line);min-width:0}
@@ -56,6 +57,7 @@ h1{display:flex;align-items:center;gap:10px;font-size:28px;line-height:34px;font
 h1 .glyph{width:28px;height:28px}
 h1 span span{font-weight:700}
 .cause{font-size:18px;line-height:27px;letter-spacing:-.008em;margin-top:6px;max-width:54em;text-wrap:pretty;max-height:135px;overflow:auto}
+.service{font-size:15px;line-height:24px;margin-top:4px}
 .why{color:var(--dim)}
 .glyph{flex:none;width:13px;height:13px;align-self:center}
 .glyph circle,.glyph .face{fill:currentColor;stroke:none}
@@ -176,13 +178,36 @@ dialog::backdrop{background:#0006}
 dialog dt{color:var(--ink);font-family:var(--mono)}
 dialog dd{color:var(--dim)}
 
+#performance{padding:12px 20px 32px;border-top:1px solid var(--line)}
+#performance .bar{padding-right:0}
+#performance h2{font-size:15px}
+h3{font-size:13px;font-weight:600;margin:14px 0 2px}
+h3 .note{font-weight:400;margin-left:6px}
+#performance>h3{margin-top:24px}
+#performance>.note{margin-top:6px}
+.legend{display:flex;flex-wrap:wrap;gap:0 16px;color:var(--dim);font-size:12px}
+.swatch{display:inline-block;margin-right:5px}
+.swatch::before{content:attr(data-symbol)}
+.swatch.rule{width:16px;border-top:2px solid;vertical-align:middle}
+.swatch.dashed{border-top-style:dashed}
+${[...OUTCOMES, ...PERCENTILES].map(({ colour }) => `.swatch.${colour}{color:var(--${colour})}`).join("")}
+#plots{position:relative;user-select:none;touch-action:pan-y}
+#plots canvas{display:block;max-width:100%;cursor:crosshair}
+#plots .latency{height:${PLOT_HEIGHTS.latency + 14}px}
+#plots .throughput{height:${PLOT_HEIGHTS.throughput + 29}px}
+#plots-cursor{position:absolute;top:0;bottom:0;background:var(--write);opacity:.18;pointer-events:none}
+.scroll{overflow-x:auto}
+.figures{width:auto;min-width:min(100%,640px)}
+.figures tr>*{padding:3px 0 3px 20px;max-width:none;text-align:right;border-bottom:1px solid var(--line)}
+.figures tr>:first-child{padding:3px 6px 3px 0;text-align:left;color:var(--ink);position:sticky;left:0;background:var(--bg)}
+
 .folded #picture{display:none}
 .folded main{min-height:540px}
 
 /* One column: the page scrolls, and a selection opens as a sheet at the lower edge. */
 @media (max-width:999px){
-html,body,#report{height:auto}
-main{display:block;min-height:0}
+main{display:block;height:auto;min-height:0}
+#performance{padding:10px 16px 24px}
 .top{padding:7px 16px}
 #verdict{padding:18px 16px 12px}
 .cause{font-size:17px;line-height:25px;max-height:none}
@@ -206,9 +231,8 @@ main{display:block;min-height:0}
 .selected #panel{bottom:35px}}
 
 @media print{
-html,body,#report{height:auto}
-main{display:block;min-height:0}
-.top button,#zoom,#rows,#pager,#tabs,.skip,#tip,#overview,.link,.actions{display:none!important}
+main{display:block;height:auto;min-height:0}
+.top button,#zoom,#plots-zoom,#rows,#pager,#tabs,.skip,#tip,#overview,.link,.actions{display:none!important}
 #checks,#panel{border:0;height:auto;min-height:0}
 #lanes{height:480px}
 #details{overflow:visible}

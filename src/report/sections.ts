@@ -19,12 +19,13 @@ const renderPhrase = (phrase: Phrase): Content =>
 
 const renderSentence = (sentence: Sentence): Content => sentence.map(renderPhrase);
 
-export const renderVerdict = ({ status, violations, summary }: Payload, chosen: number): Html => {
+export const renderVerdict = ({ status, violations, summary, service }: Payload, chosen: number): Html => {
   const violation = violations[chosen]?.violation;
   const { what, why } = violation ?? summary;
   const title = violation?.pattern ?? (status === "invalid" ? "violation" : summary.title);
   return html`<h1>${renderVerdictIcon(status)}<span><span class="${status}">${capitalize(status)}:</span> ${title}</span></h1>
-<p class="cause">${renderSentence(what)} <span class="why">${renderSentence(why)}</span></p>`;
+<p class="cause">${renderSentence(what)} <span class="why">${renderSentence(why)}</span></p>
+${service === "" ? EMPTY_HTML : html`<p class="service">${service} <button type="button" class="link" data-plots>Latency plots</button></p>`}`;
 };
 
 export const renderChecks = ({ checks }: Payload): Html => {

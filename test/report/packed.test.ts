@@ -11,9 +11,11 @@ const operations = history.map((op, i) =>
   i < history.length - 1 ? op : { ...op, type: "info" as const, completed: null, completedTime: null },
 );
 
+const pack = (all: readonly Operation[]) => packOperations({ operations: all, faults: [], events: 0 });
+
 /** Packs and unpacks operations. */
 const packAndUnpack = (all: readonly Operation[]): readonly object[] => {
-  const packed = unpackOperations(packOperations(all));
+  const packed = unpackOperations(pack(all));
   const [f, key, node, what, error] = (["f", "key", "node", "what", "error"] as const).map((name) => {
     const texts = packed.textsOf(name);
     return Array.from(packed[name], (index) => (index === 0 ? null : texts[index]));
@@ -65,7 +67,7 @@ test("histories that take days, have a clock that steps back, or are empty can b
   const [first, second] = operations;
   const days = 9 * 24 * 3600 * 1e9;
   const long = [first!, { ...second!, invokedTime: days, completedTime: days + 5e9 }];
-  const packed = unpackOperations(packOperations(long));
+  const packed = unpackOperations(pack(long));
   expect(packed.start[1]! * packed.unitNs).toBeCloseTo(days, -6);
   const steppedBack = [{ ...first!, invokedTime: 5e9, completedTime: 6e9 }, second!];
   expect(packAndUnpack(steppedBack)).toEqual(expected(steppedBack, 1000));
@@ -73,6 +75,6 @@ test("histories that take days, have a clock that steps back, or are empty can b
 });
 
 test("a compressed operation takes less than 14 bytes", () => {
-  const bytes = deflateRawSync(packOperations(operations).bytes).length;
+  const bytes = deflateRawSync(pack(operations).bytes).length;
   expect(bytes / operations.length).toBeLessThan(14);
 });

@@ -23,9 +23,9 @@ interface Opened {
 }
 
 // Code for the page is a string, because the tests are compiled without the types of the DOM.
-const paintedPixels = (page: Page, id: string): Promise<number> =>
+const paintedPixels = (page: Page, selector: string): Promise<number> =>
   page.evaluate(`(() => {
-    const canvas = document.getElementById(${JSON.stringify(id)});
+    const canvas = document.querySelector(${JSON.stringify(selector)});
     const { data } = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
     let seen = 0;
     for (let i = 3; i < data.length; i += 4) if (data[i] !== 0) seen++;
@@ -77,10 +77,12 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     ...Object.entries(WORKLOADS),
   ];
   for (const [name, input] of kinds)
-    test(`${name}: only the panel scrolls at 1280 x 900, nothing overflows at 400, and the console is empty`, async () => {
+    test(`${name}: verdict and timeline fit into 1280 x 900, nothing overflows at 400, and the console is empty`, async () => {
       const { page, complaints } = await open(name, input());
-      expect(await sizeOf(page)).toEqual([1280, 900]);
-      expect(await paintedPixels(page, "plot")).toBeGreaterThan(500);
+      expect((await sizeOf(page))[0]).toBe(1280);
+      expect(await page.evaluate('document.querySelector("main").getBoundingClientRect().bottom')).toBe(900);
+      if (name !== "empty") await page.waitForSelector("#plots[data-range]");
+      expect(await paintedPixels(page, "#plot")).toBeGreaterThan(500);
       for (const tab of await page.getByRole("tab").all()) await tab.dispatchEvent("click");
       await page.setViewportSize({ width: 400, height: 900 });
       await expect.poll(async () => (await sizeOf(page))[0]).toBeLessThanOrEqual(400);
@@ -100,7 +102,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     await page.reload();
     await page.waitForSelector("html[data-timeline=drawn]");
     expect(await page.locator("#range").innerText()).toBe(shown);
-    await page.getByRole("button", { name: "Whole run" }).click();
+    await page.getByRole("button", { name: "Whole run" }).first().click();
     expect((await address(page)).has("t")).toBe(false);
   });
 
@@ -169,10 +171,22 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     expect(await page.locator("#details").innerText()).toContain("Took effect");
   });
 
-  test("the latency tab draws a plot for each kind of operation", async () => {
-    const { page, complaints } = await open("latency", samples.invalidRun());
-    await page.getByRole("tab", { name: "Latency" }).click();
-    await expect.poll(() => page.locator("#plots svg .mark-line path").count()).toBeGreaterThan(5);
+  test("the plots of reads and writes have the width of the page, and the range of the timeline", async () => {
+    const { page, complaints } = await open("latency", samples.invalidRun(), "#t=2-6");
+    await page.waitForSelector('#plots[data-range="2 6"]');
+    for (const plot of ["read-latency", "read-throughput", "write-latency", "write-throughput"]) {
+      expect((await page.locator(`#${plot} canvas`).boundingBox())?.width).toBe(1240);
+      expect(await paintedPixels(page, `#${plot} canvas`)).toBeGreaterThan(15_000);
+    }
+    await page.getByRole("button", { name: "Latency plots" }).click();
+    const box = (await page.locator("#read-latency").boundingBox())!;
+    // The second quarter of the axis.
+    await page.mouse.move(box.x + 48 + 295, box.y + 50);
+    await page.mouse.down();
+    await page.mouse.move(box.x + 48 + 590, box.y + 50);
+    await page.mouse.up();
+    await page.waitForSelector('#plots[data-range="3 4"]');
+    expect((await address(page)).get("t")).toBe("3.00000-4.00000");
     expect(complaints).toEqual([]);
   });
 

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runTest } from "../../src/spec/run-test.js";
 import type { Test } from "../../src/spec/test.js";
+import { recountFigures } from "./recount-figures.js";
 import { recountExplanations } from "./recount.js";
 
 type Settings = Partial<Test>;
@@ -26,14 +27,18 @@ const SETTINGS: readonly Settings[] = [
   { isolation: "snapshot", workload: "list-append", expect: ["serializable"] },
   { mode: "sequencer", expect: ["linearizable"] },
   NAIVE,
+  { mode: "raft", target: "leader", workload: "unique-register", rate: 30 },
+  { mode: "quorum", datacenters: "eu=2,us=1", wanDelay: "eu-us=80", workload: "unique-register" },
+  { workload: "bank", concurrency: 4 },
+  { workload: "unique-register", readFrom: "any", writeQuorum: 2, replicationDelay: "0..400", timeout: 3000 },
 ];
 const FAULTS = [["partition"], ["kill"], ["kill", "partition"], ["pause"]] as const;
 
-/** Runs a test of the reference store, and recounts its report. Returns the titles. */
+/** Runs a test of the reference store, and recounts its report. Returns the titles, and what its figures included. */
 export async function recountRun(settings: Settings): Promise<readonly string[]> {
   const out = mkdtempSync(join(tmpdir(), "kvtest-recount-"));
   const { dir, violations } = await runTest({ database: "reference", ...settings }, { out });
-  const titles = recountExplanations(dir, violations);
+  const titles = [...recountExplanations(dir, violations), ...recountFigures(dir)];
   // The files stay if the recount fails.
   rmSync(out, { recursive: true });
   return titles;

@@ -2,10 +2,10 @@ import { expect, test } from "vitest";
 import { recountRun, recountSimulatedRuns } from "../report/recount-runs.js";
 import { chooseSeed } from "../rounds.js";
 
-test("a recount agrees with the explanations of 200 simulated runs", async () => {
+test("a recount agrees with the figures and explanations of 200 simulated runs", async () => {
   const counts = await recountSimulatedRuns(200, chooseSeed("recount"));
   console.log(counts);
-  expect(Object.keys(counts).length).toBeGreaterThan(8);
+  expect(Object.keys(counts).length).toBeGreaterThan(20);
 });
 
 // Only real runs record messages, so only their reports draw the path of a value.

@@ -2,7 +2,6 @@
 
 import type { Payload } from "../payload.js";
 import { type OperationColumns, unpackOperations } from "../packed.js";
-import type { PlotColumn } from "../plot-data.js";
 
 export interface PageData {
   readonly payload: Payload;
@@ -22,20 +21,4 @@ const textOf = (id: string): string => document.getElementById(id)?.textContent 
 export const inflate = async (bytes: Uint8Array<ArrayBuffer>): Promise<Uint8Array<ArrayBuffer>> => {
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate-raw"));
   return new Uint8Array(await new Response(stream).arrayBuffer());
-};
-
-export type PlotRow = { readonly [name: string]: number | string };
-
-export const toRows = (columns: { readonly [column: string]: PlotColumn }): PlotRow[] => {
-  const names = Object.entries(columns);
-  const first = names[0]?.[1];
-  const length = first === undefined ? 0 : "words" in first ? first.at.length : first.length;
-  return Array.from({ length }, (_, i) =>
-    Object.fromEntries(
-      names.map(([name, column]) => [
-        name,
-        "words" in column ? (column.words[column.at[i] ?? 0] ?? "") : (column[i] ?? 0),
-      ]),
-    ),
-  );
 };

@@ -3,19 +3,14 @@
 import { escapeInvisible } from "../chart/html.js";
 import { NO_COMPLETION, type OperationColumns } from "../packed.js";
 import type { Payload } from "../payload.js";
+import type { LatencyColumns } from "../../../checker/run/latency.js";
+import type { View } from "./view.js";
 import { countBelow } from "../../../checker/base/lists.js";
 
 export const OK = 0;
 export const FAILED = 1;
 
-/** Latencies are sorted into bins on a log scale from 0.01 ms to 100 s, so that quantiles of any range are cheap. */
-export const LATENCY_BINS = 700;
-const BINS_PER_DECADE = 100;
-
-/** The latency in the middle of a bin, ms. */
-export const latencyOfBin = (bin: number): number => 10 ** ((bin + 0.5) / BINS_PER_DECADE - 2);
-
-export interface Operations {
+export interface Operations extends Pick<OperationColumns, "result" | "isWrite" | "isRejected" | "unsent"> {
   readonly count: number;
   /** Index of the invocation. Ascending. */
   readonly invoked: Uint32Array;
@@ -23,8 +18,7 @@ export interface Operations {
   readonly start: Float64Array;
   readonly duration: Float64Array;
   readonly longest: number;
-  /** The bin of its latency. */
-  readonly latencies: Uint16Array;
+  readonly latency: LatencyColumns;
   readonly process: Uint32Array;
   /** Index of the client thread. Processes that replaced each other belong to the same thread. */
   readonly thread: Uint32Array;
@@ -52,7 +46,7 @@ export interface Operations {
 }
 
 export const readOperations = (table: OperationColumns, payload: Payload): Operations => {
-  const count = table.operations;
+  const { operations: count, result, isWrite, isRejected, unsent } = table;
   const unit = table.unitNs / 1e9;
   const start = Float64Array.from(table.start, (time) => time * unit);
   const duration = new Float64Array(count);
@@ -88,10 +82,16 @@ export const readOperations = (table: OperationColumns, payload: Payload): Opera
     start,
     duration,
     longest,
-    latencies: Uint16Array.from(duration, (seconds) => {
-      const bin = (Math.log10(Math.max(seconds * 1000, 0.01)) + 2) * BINS_PER_DECADE;
-      return Math.min(LATENCY_BINS - 1, Math.floor(bin));
-    }),
+    result,
+    isWrite,
+    isRejected,
+    unsent,
+    latency: {
+      startMs: start.map((seconds) => seconds * 1000),
+      endMs: start.map((seconds, i) => (seconds + duration[i]!) * 1000),
+      result,
+      blocked: isWrite.map((writes, i) => (writes === 1 ? unsent.write : unsent.read)[i]!),
+    },
     process: table.process,
     thread,
     threads,
@@ -117,4 +117,25 @@ const assignThreads = (process: Uint32Array, clients: number): readonly [readonl
   const known = [...new Set(process)].sort((a, b) => a - b);
   const places = new Map(known.map((each, i) => [each, i]));
   return [known, process.map((each) => places.get(each)!)];
+};
+
+export const createFilter = (operations: Operations, { only }: Pick<View, "only">): ((position: number) => boolean) => {
+  const { nodes, keys, thread, threads, node, key, text } = operations;
+  const process = Number(only.client);
+  // Processes that replaced another one after a timeout are not in the list of first processes.
+  const known = threads.indexOf(process);
+  const wantedThread = only.client === undefined ? null : known === -1 ? process % Math.max(1, threads.length) : known;
+  const wantedNode = only.node === undefined ? null : nodes.indexOf(only.node);
+  const wantedKey = only.key === undefined ? null : keys.indexOf(only.key);
+  const name = only.key ?? "";
+  return (i) =>
+    (wantedThread === null || thread[i] === wantedThread) &&
+    (wantedNode === null || node[i] === wantedNode) &&
+    // A transaction has no key itself. It matches the keys of its operations.
+    (wantedKey === null ||
+      (wantedKey > 0
+        ? key[i] === wantedKey
+        : text(i)
+            .split(/[\s,]+/)
+            .includes(name)));
 };

@@ -1,11 +1,12 @@
 /** The panel beside the timeline: tabs, and the details of the selected operation or fault. */
 
+import { OPERATION_KINDS } from "../../../checker/run/performance-details.js";
 import { type Content, EMPTY_HTML, html, type Html } from "../chart/html.js";
 import { capitalize, formatDuration, formatTime, truncate } from "../chart/format.js";
 import type { Payload } from "../payload.js";
+import { listImpact } from "../performance-section.js";
 import { countText, renderAllChecks, renderSetup, renderWhy } from "../sections.js";
-import { OK, type Operations } from "./operations.js";
-import { createFilter } from "./timeline.js";
+import { createFilter, OK, type Operations } from "./operations.js";
 import { type Tab, TABS, type View } from "./view.js";
 
 export interface PanelData {
@@ -13,15 +14,14 @@ export interface PanelData {
   readonly operations: Operations;
 }
 
-export const renderTabs = ({ tab }: View, { violations, plots }: Payload): Html => {
+export const renderTabs = ({ tab }: View, { violations }: Payload): Html => {
   const names: { readonly [tab in Tab]: string } = {
     why: violations.length === 0 ? "Summary" : "Why",
     checks: "Checks",
     operations: "Operations",
-    latency: "Latency",
     setup: "Setup",
   };
-  return html`${TABS.filter((each) => each !== "latency" || plots.length > 0).map(
+  return html`${TABS.map(
     (each) =>
       html`<button type="button" role="tab" data-tab="${each}" aria-controls="details" aria-selected="${String(each === tab)}" tabindex="${each === tab ? 0 : -1}">${names[each]}</button>`,
   )}`;
@@ -32,8 +32,6 @@ export const renderPanel = (view: View, data: PanelData): Html => {
   if (view.tab === "checks") return renderAllChecks(payload);
   if (view.tab === "operations") return renderList(view, data);
   if (view.tab === "setup") return renderSetup(payload);
-  if (view.tab === "latency")
-    return html`<h2>Latency</h2><p class="note">Solid: p50. Dashed: p95. Dotted: p99.</p><div id="plots"></div>`;
   if (view.selected?.kind === "operation") return renderOperation(view.selected.position, data);
   if (view.selected?.kind === "fault") return renderFault(view.selected.id, data);
   return html`${renderWhy(payload, view.violation)}${renderShares(view, data)}${renderRemarkable(data)}`;
@@ -73,7 +71,11 @@ const renderFault = (id: string, { payload, operations }: PanelData): Html => {
     if (operations.staleMs[i]! > 0) stale++;
   return html`${BACK}<h2>${capitalize(fault.kind)} ${fault.id}</h2><dl>${fact("What", fault.description)}${fact("From", formatTime(fault.from * 1e9))}${fact("Lasted", formatDuration((fault.to - fault.from) * 1000))}
 ${fact("Took effect", fault.isEffective === null ? "not recorded" : fault.isEffective ? "yes" : "no")}${fault.evidence === "" ? EMPTY_HTML : fact("Evidence", fault.evidence)}
-${fact("Meanwhile", `${countText(fault.operations, "operation")}${stale === 0 ? "" : `, ${countText(stale, "stale read")}`}`)}</dl>
+${fact("Meanwhile", `${countText(fault.operations, "operation")}${stale === 0 ? "" : `, ${countText(stale, "stale read")}`}`)}
+${OPERATION_KINDS.filter((kind) => payload.outages[kind] !== null).map((kind) => {
+  const [outage, recovery] = listImpact(fault.impact[kind]);
+  return html`${fact(`Outage of ${kind}s`, outage)}${fact("Time to recover", recovery)}`;
+})}</dl>
 <div class="actions"><button type="button" data-zoom="${fault.from} ${fault.to}">Zoom to it</button></div>`;
 };
 

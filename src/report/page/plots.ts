@@ -1,31 +1,147 @@
-/** Draws the vega-lite plots of the panel in the colours of the page. */
+/** Draws the latency and throughput plots for the range and filter of the timeline, in the colours of the page. */
 
-import { parse, type Spec, View } from "vega";
+import { parse, type Spec, View as VegaView } from "vega";
 import { expressionInterpreter } from "vega-interpreter";
+import { UNMEASURED } from "../../../checker/run/latency.js";
+import { OPERATION_KINDS } from "../../../checker/run/performance-details.js";
+import { escapeInvisible } from "../chart/html.js";
 import type { Payload } from "../payload.js";
-import { toRows } from "./data.js";
+import type { Operations } from "./operations.js";
+import { listPercentiles, listPoints, listRates, listRows } from "./plot-data.js";
+import type { View } from "./view.js";
 
-export const drawPlots = async (plots: Payload["plots"], box: HTMLElement): Promise<void> => {
-  for (const { spec, data } of plots) {
-    const container = document.createElement("div");
-    box.append(container);
-    // The interpreter evaluates expressions without `eval`, which the page's policy forbids.
-    const view = new View(parse(useThemeColours(spec), {}, { ast: true }), {
-      renderer: "svg",
-      container,
-      hover: false,
-      expr: expressionInterpreter,
-    });
-    for (const [name, columns] of Object.entries(data)) view.data(name, toRows(columns));
-    await view.runAsync();
+/** Room for the axes, px. */
+const PADDING = { left: 48, right: 12, top: 7 };
+/** They are drawn when the range has not changed for this long, so that they do not slow down the timeline. */
+const REST_MS = 120;
+/** A pointer that moved less than this has selected no range, px. */
+const DRAG_MIN = 4;
+
+export interface PlotOptions {
+  readonly payload: Payload;
+  readonly operations: Operations;
+  readonly signal: AbortSignal;
+  readonly view: () => View;
+  readonly zoomTo: (from: number, to: number) => void;
+}
+
+/** Returns a function to call after the range, filter, width or theme has changed. */
+export function showPlots(options: PlotOptions): () => void {
+  const { payload, operations, signal, view } = options;
+  const { plots: specs } = payload;
+  const box = document.getElementById("plots");
+  if (specs === null || box === null) return () => {};
+  const drawn = new Map<Element, { readonly theme: string; readonly plot: VegaView }>();
+  const measureWidth = (): number => Math.max(50, box.clientWidth - PADDING.left - PADDING.right);
+
+  const drawPlot = (
+    container: HTMLElement,
+    spec: object,
+    input: { data: object; signals: object },
+  ): Promise<unknown> => {
+    const theme = useThemeColours(spec);
+    let found = drawn.get(container);
+    if (found?.theme !== theme) {
+      found?.plot.finalize();
+      // The interpreter evaluates expressions without `eval`, which the page's policy forbids.
+      const runtime = parse(JSON.parse(theme) as Spec, {}, { ast: true }); // compiled by the same version of kvtest
+      const plot = new VegaView(runtime, { renderer: "canvas", container, hover: false, expr: expressionInterpreter });
+      drawn.set(container, (found = { theme, plot }));
+    }
+    const { plot } = found;
+    plot.width(measureWidth()).padding({ ...PADDING, bottom: spec === specs.latency ? 7 : 22 });
+    for (const [name, value] of Object.entries(input.signals)) plot.signal(name, value);
+    for (const [name, rows] of Object.entries(input.data)) plot.data(name, rows);
+    return plot.runAsync();
+  };
+
+  const draw = async (): Promise<void> => {
+    const [now, width] = [view(), measureWidth()];
+    const range = [now.from, now.to];
+    const { extent, ticks } = chooseLatencyScale(operations);
+    // Vega marks the rows that it is given, so each plot gets its own.
+    const listFaults = () =>
+      payload.faults.map(({ id, kind, from, to }) => {
+        const [name, start] = [escapeInvisible(`${kind} ${id}`), Math.max(from, now.from)];
+        const pixel = (now.to - now.from) / width;
+        return {
+          name,
+          from: start,
+          to: to < now.from ? start : Math.max(to, from + 2 * pixel),
+          isNamed: to - start > 6.5 * name.length * pixel,
+        };
+      });
+    for (const kind of OPERATION_KINDS) {
+      const [latency, throughput] = ["latency", "throughput"].map((name) => document.getElementById(`${kind}-${name}`));
+      if (!latency || !throughput || signal.aborted) continue;
+      const rows = listRows(operations, now, kind);
+      const points = listPoints(operations, rows, { view: now, width, extent });
+      const percentiles = listPercentiles(operations, rows, { view: now, width, faults: payload.faults });
+      await drawPlot(latency, specs.latency, {
+        data: { faults: listFaults(), points, percentiles },
+        signals: { range, extent, ticks },
+      });
+      const rates = listRates(operations, now, kind, { width, count: rows.length });
+      await drawPlot(throughput, specs.throughput, {
+        data: { faults: listFaults(), rates },
+        signals: { range, extent: [0, Math.max(1, ...rates.map(({ high }) => high))] },
+      });
+    }
+    box.dataset["range"] = range.join(" ");
+  };
+
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  let drawing = Promise.resolve();
+  signal.addEventListener("abort", () => {
+    clearTimeout(timer);
+    for (const { plot } of drawn.values()) plot.finalize();
+  });
+  listenToDrag(box, options, measureWidth);
+  return () => {
+    clearTimeout(timer);
+    timer = setTimeout(() => void (drawing = drawing.then(draw)), REST_MS);
+  };
+}
+
+/** The same for reads and writes and for every range, so that they can be compared. */
+function chooseLatencyScale({ count, duration, result }: Operations) {
+  let [least, most] = [Number.POSITIVE_INFINITY, 0.1];
+  for (let i = 0; i < count; i++) {
+    if (result[i] === UNMEASURED) continue;
+    least = Math.min(least, Math.max(0.01, duration[i]! * 1000));
+    most = Math.max(most, duration[i]! * 1000);
   }
-};
+  const low = Math.floor(Math.log10(Math.min(least, most)));
+  // With room for the names of the faults.
+  const extent = [10 ** low, Math.max(10 ** (low + 1), most) * (most / 10 ** low) ** 0.12] as const;
+  const ticks = Array.from({ length: Math.floor(Math.log10(extent[1])) - low + 1 }, (_, i) => Number(`1e${low + i}`));
+  return { extent, ticks };
+}
 
-const useThemeColours = (spec: object): Spec => {
+function listenToDrag(box: HTMLElement, { payload, signal, view, zoomTo }: PlotOptions, width: () => number): void {
+  const cursor = document.getElementById("plots-cursor") as HTMLElement;
+  const positionOf = ({ clientX }: PointerEvent): number => clientX - box.getBoundingClientRect().left;
+  const timeAt = (x: number): number => view().from + ((x - PADDING.left) / width()) * (view().to - view().from);
+  let from: number | null = null;
+  const follow = (event: PointerEvent): void => {
+    const x = positionOf(event);
+    if (event.type === "pointerdown") from = x;
+    if (event.type === "pointerup" && from !== null && Math.abs(x - from) >= DRAG_MIN)
+      zoomTo(timeAt(Math.min(x, from)), timeAt(Math.max(x, from)));
+    if (event.type !== "pointerdown" && event.type !== "pointermove") from = null;
+    cursor.hidden = from === null;
+    cursor.style.left = `${Math.min(x, from ?? x)}px`;
+    cursor.style.width = `${Math.abs(x - (from ?? x))}px`;
+  };
+  for (const type of ["pointerdown", "pointermove", "pointerup", "pointercancel", "pointerleave"] as const)
+    box.addEventListener(type, follow, { signal });
+  box.addEventListener("dblclick", () => zoomTo(0, payload.seconds), { signal });
+}
+
+/** Returns JSON. */
+function useThemeColours(spec: object): string {
   const style = getComputedStyle(document.documentElement);
-  const text = JSON.stringify(spec).replace(/var\((--[\w-]+)\)/g, (_, name: string) =>
-    style.getPropertyValue(name).trim(),
+  return JSON.stringify(spec).replace(/var\((--[\w-]+)\)/g, (_, name: string) =>
+    JSON.stringify(style.getPropertyValue(name).trim()).slice(1, -1),
   );
-  // Compiled by vega-lite in the same version of kvtest.
-  return JSON.parse(text) as Spec;
-};
+}

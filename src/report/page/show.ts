@@ -6,7 +6,7 @@ import { describeExample, renderExample, renderVerdict } from "../sections.js";
 import type { PageData } from "./data.js";
 import { readOperations } from "./operations.js";
 import { renderPanel, renderTabs } from "./panel.js";
-import { drawPlots } from "./plots.js";
+import { showPlots } from "./plots.js";
 import { listenToPointer } from "./pointer.js";
 import { Timeline } from "./timeline.js";
 import { type Bounds, clampRange, readAddress, type RowKind, TABS, type View, writeAddress } from "./view.js";
@@ -21,7 +21,7 @@ const KEYS = [
   ["Esc", "clear the selection, then the filter"],
   ["drag", "zoom into a range"],
   ["Shift + drag", "pan"],
-  ["wheel", "zoom at the pointer (with Ctrl if the page scrolls)"],
+  ["Ctrl + wheel", "zoom at the pointer"],
 ] as const;
 
 const ROWS: readonly (readonly [RowKind, string])[] = [
@@ -49,6 +49,9 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
   let frame = 0;
   let panelTimer: ReturnType<typeof setTimeout> | undefined;
 
+  const zoomTo = (from: number, to: number): void => change({ from, to });
+  const redrawPlots = showPlots({ payload, operations, signal, view: () => view, zoomTo });
+
   const draw = (): void => {
     frame = 0;
     timeline.draw(view);
@@ -66,8 +69,6 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
     element("report").classList.toggle("selected", view.selected !== null);
     fill("tabs", renderTabs(view, payload));
     fill("details", renderPanel(view, { payload, operations }));
-    const plots = document.getElementById("plots");
-    if (plots !== null) void drawPlots(payload.plots, plots);
   };
   const fillControls = (): void => {
     const count = payload.violations.length;
@@ -88,9 +89,10 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
       "rows",
       html`${groups.map(([kind, name]) => html`<button type="button" data-rows="${kind}" aria-pressed="${String(kind === view.rows)}">${name}</button>`)}`,
     );
+    const zoomButtons = html`<button type="button" data-zoom="0 ${payload.seconds}">Whole run</button><button type="button" data-scale="2" aria-label="Zoom out">−</button><button type="button" data-scale="0.5" aria-label="Zoom in">+</button>`;
     fill(
       "zoom",
-      html`${count === 0 ? null : html`<button type="button" data-step="0">Violation</button>`}<button type="button" data-zoom="0 ${payload.seconds}">Whole run</button><button type="button" data-scale="2" aria-label="Zoom out">−</button><button type="button" data-scale="0.5" aria-label="Zoom in">+</button>`,
+      html`${count === 0 ? null : html`<button type="button" data-step="0">Violation</button>`}${zoomButtons}`,
     );
     fill(
       "filters",
@@ -100,6 +102,10 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
     element("range").textContent = isWhole
       ? `whole run, ${formatTime(payload.seconds * 1e9, 1)}`
       : `${formatTime(view.from * 1e9)} to ${formatTime(view.to * 1e9)} (${formatDuration((view.to - view.from) * 1000)})`;
+    if (payload.plots === null) return;
+    const filters = Object.entries(view.only).map(([kind, value]) => `, only ${kind} ${escapeInvisible(value)}`);
+    element("plots-range").textContent = `${element("range").textContent}${filters.join("")}`;
+    fill("plots-zoom", zoomButtons);
   };
 
   /** The only place that changes the view. */
@@ -124,6 +130,7 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
       panelTimer = setTimeout(fillPanel, 160);
     }
     redraw();
+    if (!isSame("from", "to", "only")) redrawPlots();
     try {
       history.replaceState(null, "", `#${writeAddress(view, bounds)}`);
     } catch {
@@ -184,6 +191,7 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
       const [from = 0, to = payload.seconds] = value.split(" ").map(Number);
       change({ from, to });
     },
+    plots: () => element("performance").scrollIntoView(),
     back: () => change({ selected: null }),
     fold: () => {
       element("report").classList.toggle("folded");
@@ -275,7 +283,7 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
     signal,
     seconds: payload.seconds,
     view: () => view,
-    zoomTo: (from, to) => change({ from, to }),
+    zoomTo,
     zoom,
     pan: (by) => change(clampRange(view.from + by, view.to + by, payload.seconds)),
     choose: (hit) => (hit === null ? select(null) : "fault" in hit ? selectFault(hit.fault.id) : select(hit.operation)),
@@ -304,6 +312,7 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
     fillControls();
     fillPanel();
     draw();
+    redrawPlots();
   };
   if (view.violation > 0) fill("verdict", renderVerdict(payload, view.violation));
   showAll();
@@ -311,6 +320,7 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
     timeline.layOut(view);
     fillPicture();
     draw();
+    redrawPlots();
   });
   followSize.observe(element("lanes"));
   signal.addEventListener("abort", () => followSize.disconnect());

@@ -1,14 +1,17 @@
 /**
- * The timeline: faults, stale reads, latency, throughput and operations over one time range, on a canvas.
+ * The timeline: faults, stale reads, the outcomes of reads and writes, and operations over one time range, on a canvas.
  *
- * One pass over the visible operations fills all lanes. Operations narrower than a few pixels are merged into bins of one
+ * Operations narrower than a few pixels are merged into bins of one
  * pixel, where the most remarkable one decides the colour, so that drawing time depends on the width, not on their number.
  */
 
+import { OPERATION_KINDS } from "../../../checker/run/performance-details.js";
 import { escapeInvisible } from "../chart/html.js";
 import { formatDuration, formatNumber, formatPercent } from "../chart/format.js";
 import type { FaultOnPage, Payload } from "../payload.js";
-import { FAILED, LATENCY_BINS, latencyOfBin, OK, type Operations } from "./operations.js";
+import { OUTCOMES } from "../plot-legend.js";
+import { createFilter, FAILED, OK, type Operations } from "./operations.js";
+import { countOutcomes } from "./plot-data.js";
 import type { View } from "./view.js";
 
 const COLOURS = [
@@ -21,7 +24,8 @@ const COLOURS = [
   "bad",
   "warn",
   "write",
-  "read",
+  "unsure",
+  "unsent",
   "quiet",
   "fault",
   "fault-soft",
@@ -40,7 +44,7 @@ export type Hit = { readonly operation: number } | { readonly fault: FaultOnPage
 
 /** Concurrent operations of one node or key are packed into at most this many tracks. */
 const TRACKS = 4;
-/** Height of the time axis, and width of a bin of latency and throughput, px. */
+/** Height of the time axis, and width of a bin of throughput, px. */
 const AXIS = 22;
 const BIN = 4;
 
@@ -100,15 +104,15 @@ export class Timeline {
     // On a narrow page the overview is a scrubber at the lower edge.
     this.#top = this.#isSmall ? 0 : 32;
     this.#height = boxHeight - this.#top;
-    const { faults, stale, violations, nodes } = this.#payload;
+    const { faults, stale, violations, nodes, outages } = this.#payload;
     const wanted: (readonly [id: string, name: string, height: number])[] = [
       ...(faults.length > 0 ? [["faults", "Faults", Math.max(...this.#faultTracks) * 20 + 20] as const] : []),
       ...(stale !== null ? [["stale", "Stale reads", stale.count > 0 ? 56 : 27] as const] : []),
       ...(violations.length > 0 && (stale === null || stale.count === 0)
         ? [["violations", "Violations", 27] as const]
         : []),
-      ["latency", "Latency", 48],
-      ["rate", "Throughput", 30],
+      ...(outages.read === null ? [] : [["read", "Reads", 42] as const]),
+      ...(outages.write === null ? [] : [["write", "Writes", 42] as const]),
       ...(stale !== null && stale.count > 0 && nodes.length > 1 && nodes.length < 8
         ? [["nodes", "Replicas", nodes.length * 11] as const]
         : []),
@@ -217,7 +221,8 @@ export class Timeline {
     this.#drawAxis(context, view, x);
     this.#drawFaults(context, x);
     const summary = this.#drawOperations(context, view, x);
-    this.#drawBins(context, summary);
+    this.#drawRates(context, view, x);
+    this.#drawReplicas(context, summary);
     this.#drawStale(context, summary, x);
     this.#drawViolations(context, view, x);
     this.#writeFigures(summary, view);
@@ -263,7 +268,7 @@ export class Timeline {
   /** Draws the operations lane, and counts what the other lanes show. */
   #drawOperations(context: CanvasRenderingContext2D, view: View, x: (seconds: number) => number): Summary {
     const operations = this.#operations;
-    const { start, duration, outcome, staleMs, isProof, isRead, node, latencies } = operations;
+    const { start, duration, outcome, staleMs, isProof, isRead, node } = operations;
     const lane = this.#lanes.get("operations")!;
     const [pixels, rows, tracks] = [Math.ceil(this.#width), this.#rowNames.length, this.#trackCount];
     const rowHeight = lane.height / Math.max(1, rows);
@@ -281,15 +286,8 @@ export class Timeline {
       const isIn = passes(i);
       const stale = staleMs[i]!;
       if (isIn && begin >= view.from) {
-        const bin = Math.min(summary.ok.length - 1, Math.floor(at / BIN));
+        const bin = Math.min(summary.bins - 1, Math.floor(at / BIN));
         summary.count++;
-        if (outcome[i] === OK) {
-          summary.ok[bin]!++;
-          const latency = latencies[i]!;
-          summary.latencies[latency]!++;
-          summary.heat[bin * HEAT_ROWS + HEAT_ROW_OF[latency]!]!++;
-        } else if (outcome[i] === FAILED) summary.failed[bin]!++;
-        else summary.unknown[bin]!++;
         if (isRead[i] === 1 && outcome[i] === OK) summary.reads++;
         if (stale > 0) {
           summary.stale.push(i);
@@ -396,57 +394,57 @@ export class Timeline {
     if (fitting !== undefined) context.fillText(fitting, Math.max(left, 0) + 5, y + room / 2 + 0.5);
   }
 
-  /** Latency as a heat map, throughput as bars. */
-  #drawBins(context: CanvasRenderingContext2D, { ok, failed, unknown, heat, staleByNode }: Summary): void {
-    const [latency, rate, nodes] = [this.#lanes.get("latency")!, this.#lanes.get("rate")!, this.#lanes.get("nodes")];
-    const cell = latency.height / HEAT_ROWS;
-    let [mostHeat, most] = [1, 1];
-    for (const count of heat) mostHeat = Math.max(mostHeat, count);
-    for (let bin = 0; bin < ok.length; bin++) most = Math.max(most, ok[bin]! + failed[bin]! + unknown[bin]!);
-    for (let bin = 0; bin < ok.length; bin++) {
-      context.fillStyle = this.#colour("write");
-      for (let row = 0; row < HEAT_ROWS; row++) {
-        const count = heat[bin * HEAT_ROWS + row]!;
-        if (count === 0) continue;
-        context.globalAlpha = 0.22 + 0.78 * Math.sqrt(count / mostHeat);
-        context.fillRect(bin * BIN, latency.y + latency.height - (row + 1) * cell, BIN - 0.5, cell - 0.5);
+  /** Reads and writes as bars by outcome, with a line below their outages. Their labels have the totals. */
+  #drawRates(context: CanvasRenderingContext2D, view: View, x: (seconds: number) => number): void {
+    const bins = Math.ceil(this.#width / BIN);
+    const width = this.#width / bins;
+    for (const kind of OPERATION_KINDS) {
+      const lane = this.#lanes.get(kind);
+      if (lane === undefined) continue;
+      const counts = countOutcomes(this.#operations, view, kind, bins);
+      const bars = Array.from({ length: bins }, (_, i) =>
+        counts.subarray(i * OUTCOMES.length, (i + 1) * OUTCOMES.length),
+      );
+      const most = Math.max(1, ...bars.map((bar) => bar.reduce((sum, count) => sum + count, 0)));
+      const bottom = lane.y + lane.height - 4;
+      for (const [bin, bar] of bars.entries()) {
+        let y = bottom;
+        for (const [i, count] of bar.entries()) {
+          if (count === 0) continue;
+          const height = (count / most) * (lane.height - 4);
+          context.fillStyle = this.#colour(OUTCOMES[i]!.colour);
+          context.fillRect(bin * width, (y -= height), width - 1, height);
+        }
       }
-      context.globalAlpha = 1;
-      let y = rate.y + rate.height;
-      for (const [count, colour] of [
-        [ok[bin]!, "read"],
-        [failed[bin]!, "line"],
-        [unknown[bin]!, "warn"],
-      ] as const) {
-        const height = (count / most) * rate.height;
-        context.fillStyle = this.#colour(colour);
-        context.fillRect(bin * BIN, y - height, BIN - 1, height);
-        y -= height;
-      }
-      if (nodes === undefined) continue;
+      context.fillStyle = this.#colour("line");
+      context.fillRect(0, bottom, this.#width, 1);
       context.fillStyle = this.#colour("bad");
-      for (const [row, name] of this.#payload.nodes.entries()) {
-        const count = staleByNode[bin * this.#operations.nodes.length + this.#operations.nodes.indexOf(name)] ?? 0;
-        if (count > 0) context.fillRect(bin * BIN, nodes.y + row * 11 + 1, BIN, 9);
-      }
+      for (const { fromMs, toMs } of this.#payload.outages[kind] ?? [])
+        context.fillRect(x(fromMs / 1000), bottom + 1, x(toMs / 1000) - x(fromMs / 1000), 3);
+      const totals = OUTCOMES.map(({ name }, i) => ({
+        name,
+        count: Math.round(bars.reduce((sum, bar) => sum + bar[i]!, 0)),
+      }));
+      // There is room for the successes and the most frequent problem.
+      const [worst] = totals.slice(2).sort((a, b) => b.count - a.count);
+      const shown = worst!.count === 0 ? [totals[0]!] : [totals[0]!, worst!];
+      writeHead(
+        kind,
+        shown.map(({ name, count }) => `${formatNumber(count)} ${name}`).join(this.#isSmall ? ", " : "\n"),
+      );
     }
-    context.fillStyle = this.#colour("line");
-    for (const lane of [latency, rate]) context.fillRect(0, lane.y + lane.height, this.#width, 1);
-    context.font = `10px ${this.#colour("font")}`;
-    context.textAlign = "right";
-    for (const [text, share] of [
-      ["100 ms", 0.75],
-      ["1 ms", 0.25],
-    ] as const) {
-      const y = latency.y + latency.height * (1 - share);
-      const width = context.measureText(text).width + 6;
-      context.fillStyle = this.#colour("bg");
-      context.fillRect(this.#width - width, y - 6, width, 12);
-      context.fillStyle = this.#colour("dim");
-      context.fillText(text, this.#width - 2, y);
-    }
-    context.textAlign = "left";
-    context.font = `11px ${this.#colour("font")}`;
+  }
+
+  /** When each node returned stale values. */
+  #drawReplicas(context: CanvasRenderingContext2D, { bins, staleByNode }: Summary): void {
+    const lane = this.#lanes.get("nodes");
+    if (lane === undefined) return;
+    const { nodes } = this.#operations;
+    context.fillStyle = this.#colour("bad");
+    for (const [row, name] of this.#payload.nodes.entries())
+      for (let bin = 0; bin < bins && nodes.includes(name); bin++)
+        if (staleByNode[bin * nodes.length + nodes.indexOf(name)]! > 0)
+          context.fillRect(bin * BIN, lane.y + row * 11 + 1, BIN, 9);
   }
 
   /** Each stale read is a dot. Higher dots are staler. */
@@ -485,7 +483,6 @@ export class Timeline {
 
   /** The lanes' labels carry the numbers, for the visible range and filter. */
   #writeFigures(summary: Summary, view: View): void {
-    const [ok, failed, unknown] = [sum(summary.ok), sum(summary.failed), sum(summary.unknown)];
     const { stale, violations, agreedMs, seconds } = this.#payload;
     const { staleMs, count } = this.#operations;
     const separator = this.#isSmall ? ", " : "\n";
@@ -502,17 +499,6 @@ export class Timeline {
     );
     writeHead("violations", `${violations.length} shown`);
     writeHead("nodes", agreedMs === null ? "" : `agree in ${formatDuration(agreedMs)}`);
-    writeHead(
-      "latency",
-      ok === 0
-        ? "none succeeded"
-        : `p50 ${formatDuration(quantileOf(summary.latencies, 0.5))}${separator}p99 ${formatDuration(quantileOf(summary.latencies, 0.99))}`,
-    );
-    const rate = ok / (Math.min(view.to, seconds) - view.from);
-    writeHead(
-      "rate",
-      `${formatNumber(Math.round(rate))}/s${unknown > 0 ? `, ${formatNumber(unknown)} unknown` : failed > 0 ? `, ${formatNumber(failed)} failed` : ""}`,
-    );
     writeHead(
       "operations",
       summary.count === count
@@ -591,29 +577,15 @@ export class Timeline {
 interface Summary {
   count: number;
   reads: number;
-  readonly ok: Uint32Array;
-  readonly failed: Uint32Array;
-  readonly unknown: Uint32Array;
-  readonly heat: Uint32Array;
-  readonly latencies: Uint32Array;
+  readonly bins: number;
   readonly stale: number[];
   readonly staleByNode: Uint32Array;
 }
 
-const HEAT_ROWS = 12;
-/** The heat map shows 0.1 ms to 1 s. Other latencies are in the first or last row. */
-const HEAT_ROW_OF = Uint8Array.from({ length: LATENCY_BINS }, (_, bin) =>
-  Math.max(0, Math.min(HEAT_ROWS - 1, Math.floor(((Math.log10(latencyOfBin(bin)) + 1) / 4) * HEAT_ROWS))),
-);
-
 const createSummary = (bins: number, nodes: number): Summary => ({
   count: 0,
   reads: 0,
-  ok: new Uint32Array(bins),
-  failed: new Uint32Array(bins),
-  unknown: new Uint32Array(bins),
-  heat: new Uint32Array(bins * HEAT_ROWS),
-  latencies: new Uint32Array(LATENCY_BINS),
+  bins,
   stale: [],
   staleByNode: new Uint32Array(bins * nodes),
 });
@@ -626,19 +598,6 @@ const writeHead = (lane: string, text: string): void => {
 /** Omits the decimal place if the label is narrow. */
 const formatShare = (share: number): string => (share > 0.0995 ? `${Math.round(share * 100)} %` : formatPercent(share));
 
-const sum = (counts: Uint32Array): number => counts.reduce((all, count) => all + count, 0);
-
-/** In ms, accurate to 2 %. */
-const quantileOf = (counts: Uint32Array, share: number): number => {
-  const all = sum(counts);
-  let seen = 0;
-  for (const [i, count] of counts.entries()) {
-    seen += count;
-    if (seen >= share * all && seen > 0) return latencyOfBin(i);
-  }
-  return 0;
-};
-
 const FAULT_TRACKS = 3;
 
 const packFaults = (faults: readonly FaultOnPage[]): readonly number[] => {
@@ -649,27 +608,6 @@ const packFaults = (faults: readonly FaultOnPage[]): readonly number[] => {
     free[track] = Math.max(free[track]!, to);
     return track;
   });
-};
-
-export const createFilter = (operations: Operations, { only }: Pick<View, "only">): ((position: number) => boolean) => {
-  const { nodes, keys, thread, threads, node, key, text } = operations;
-  const process = Number(only.client);
-  // Processes that replaced another one after a timeout are not in the list of first processes.
-  const known = threads.indexOf(process);
-  const wantedThread = only.client === undefined ? null : known === -1 ? process % Math.max(1, threads.length) : known;
-  const wantedNode = only.node === undefined ? null : nodes.indexOf(only.node);
-  const wantedKey = only.key === undefined ? null : keys.indexOf(only.key);
-  const name = only.key ?? "";
-  return (i) =>
-    (wantedThread === null || thread[i] === wantedThread) &&
-    (wantedNode === null || node[i] === wantedNode) &&
-    // A transaction has no key itself. It matches the keys of its operations.
-    (wantedKey === null ||
-      (wantedKey > 0
-        ? key[i] === wantedKey
-        : text(i)
-            .split(/[\s,]+/)
-            .includes(name)));
 };
 
 const chooseStep = (least: number): number => {

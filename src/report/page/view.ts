@@ -1,8 +1,8 @@
 /** State of the page: one time range, one filter and one selection. The address of the page contains all of it. */
 
 export type RowKind = "client" | "node" | "key";
-export type Tab = "why" | "checks" | "operations" | "latency" | "setup";
-export const TABS: readonly Tab[] = ["why", "checks", "operations", "latency", "setup"];
+export type Tab = "why" | "checks" | "operations" | "setup";
+export const TABS: readonly Tab[] = ["why", "checks", "operations", "setup"];
 
 type Selection =
   { readonly kind: "operation"; readonly position: number } | { readonly kind: "fault"; readonly id: string } | null;

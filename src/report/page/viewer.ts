@@ -69,7 +69,6 @@ const clear = (): void => {
   before = null;
   shown?.replaceChildren();
   problems?.replaceChildren();
-  delete root.dataset["plots"];
   delete root.dataset["timeline"];
 };
 

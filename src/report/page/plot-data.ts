@@ -1,0 +1,160 @@
+/** The data of the plots for one range and width. Its size depends on the width, not on the number of operations. */
+
+import { countWhile } from "../../../checker/base/lists.js";
+import { measureWindows, UNMEASURED } from "../../../checker/run/latency.js";
+import type { OperationKind } from "../../../checker/run/performance-details.js";
+import { formatLatency } from "../../../checker/run/performance-text.js";
+import { formatRate } from "../chart/format.js";
+import type { Payload } from "../payload.js";
+import { OUTCOMES, PERCENTILES, PLOT_HEIGHTS } from "../plot-legend.js";
+import { createFilter, type Operations } from "./operations.js";
+import type { View } from "./view.js";
+
+type Range = Pick<View, "from" | "to" | "only">;
+
+/** Index into OUTCOMES. */
+const outcomeOf = ({ outcome, isRejected }: Operations, i: number): number =>
+  outcome[i] === 0 ? 0 : isRejected[i] === 1 ? 1 : outcome[i]! + 1;
+const NOT_SENT = 4;
+
+/** Calls `visit` for the measured operations that pass the filter and may overlap the range. */
+function visitOperations(operations: Operations, view: Range, visit: (i: number) => void): void {
+  const passes = createFilter(operations, view);
+  const end = operations.firstFrom(view.to);
+  for (let i = operations.firstFrom(view.from - operations.longest); i < end; i++)
+    if (operations.result[i] !== UNMEASURED && passes(i)) visit(i);
+}
+
+/** The operations of a kind that began in the range. */
+export function listRows(operations: Operations, view: Range, kind: OperationKind): readonly number[] {
+  const rows: number[] = [];
+  const isWrite = Number(kind === "write");
+  visitOperations(operations, view, (i) => {
+    if (operations.isWrite[i] === isWrite && operations.start[i]! >= view.from) rows.push(i);
+  });
+  return rows;
+}
+
+/**
+ * Counts operations by the bin in which they began: `counts[bin * OUTCOMES.length + outcome]`. Those that were not sent
+ * are spread over the time of the operation that was in their way.
+ */
+export function countOutcomes(operations: Operations, view: Range, kind: OperationKind, bins: number): Float64Array {
+  const { start, duration, isWrite, unsent } = operations;
+  const counts = new Float64Array(bins * OUTCOMES.length);
+  const perSecond = bins / (view.to - view.from);
+  const wanted = Number(kind === "write");
+  visitOperations(operations, view, (i) => {
+    const from = (start[i]! - view.from) * perSecond;
+    if (isWrite[i] === wanted && from >= 0)
+      counts[Math.min(bins - 1, Math.floor(from)) * OUTCOMES.length + outcomeOf(operations, i)]!++;
+    const blocked = unsent[kind][i]!;
+    if (blocked === 0) return;
+    const to = from + Math.max(1e-6, duration[i]! * perSecond);
+    for (let bin = Math.max(0, Math.floor(from)); bin < Math.min(bins, to); bin++)
+      counts[bin * OUTCOMES.length + NOT_SENT]! +=
+        (blocked * (Math.min(to, bin + 1) - Math.max(from, bin))) / (to - from);
+  });
+  return counts;
+}
+
+const BAR_PX = 10;
+/** Fewer operations per bar would show only noise. */
+const PER_BAR = 15;
+
+export function listRates(operations: Operations, view: Range, kind: OperationKind, size: PlotSize) {
+  const bins = Math.round(Math.max(10, Math.min(size.width / BAR_PX, size.count / PER_BAR)));
+  const seconds = (view.to - view.from) / bins;
+  const counts = countOutcomes(operations, view, kind, bins);
+  return Array.from({ length: bins }, (_, bin) => {
+    const from = view.from + bin * seconds;
+    let high = 0;
+    return OUTCOMES.flatMap(({ name: outcome }, i) => {
+      const [low, rate] = [high, counts[bin * OUTCOMES.length + i]! / seconds];
+      high += rate;
+      return rate === 0 ? [] : { from, to: from + seconds, low, high, outcome, text: `${formatRate(rate)} ${outcome}` };
+    });
+  }).flat();
+}
+
+export interface PlotSize {
+  /** Of the plot, px. */
+  readonly width: number;
+  /** Number of operations in it. */
+  readonly count: number;
+}
+
+const CELL_PX = 3;
+
+/** One point for all operations with the same outcome in a cell of a few pixels. More of them make it darker. */
+export function listPoints(
+  operations: Operations,
+  rows: readonly number[],
+  {
+    view,
+    width,
+    extent: [low, high],
+  }: { readonly view: Range; readonly width: number; readonly extent: readonly [number, number] },
+) {
+  const { start, duration } = operations;
+  const [columns, lines] = [Math.ceil(width / CELL_PX), Math.ceil(PLOT_HEIGHTS.latency / CELL_PX)];
+  const cells = new Map<
+    number,
+    { readonly at: number; readonly ms: number; readonly outcome: number; count: number }
+  >();
+  for (const i of rows) {
+    const [at, ms, outcome] = [start[i]!, Math.max(low, duration[i]! * 1000), outcomeOf(operations, i)];
+    const column = Math.floor(((at - view.from) / (view.to - view.from)) * columns);
+    const line = Math.floor((Math.log(ms / low) / Math.log(high / low)) * lines);
+    const id = (line * (columns + 1) + column) * OUTCOMES.length + outcome;
+    const cell = cells.get(id);
+    if (cell === undefined) cells.set(id, { at, ms, outcome, count: 1 });
+    else cell.count++;
+  }
+  const most = [...cells.values()].reduce((found, { count }) => Math.max(found, count), 2);
+  const isSparse = rows.length < width;
+  // Failures are drawn last and larger, so that successes do not cover them.
+  return [...cells.values()]
+    .sort((a, b) => a.outcome - b.outcome)
+    .map(({ at, ms, outcome, count }) => ({
+      at,
+      ms,
+      outcome: OUTCOMES[outcome]!.name,
+      size: outcome > 1 ? 44 : isSparse ? 18 : 9,
+      opacity: outcome > 1 || isSparse ? 0.85 : 0.3 + (0.55 * Math.log(count)) / Math.log(most),
+    }));
+}
+
+const WINDOW_PX = 14;
+
+/**
+ * No window spans the beginning or end of a fault, unless they are too close for that. A percentile with too few samples
+ * is left out, unless it falls among timeouts.
+ */
+export function listPercentiles(
+  operations: Operations,
+  rows: readonly number[],
+  { view, width, faults }: { readonly view: Range; readonly width: number; readonly faults: Payload["faults"] },
+) {
+  const shortest = ((view.to - view.from) * WINDOW_PX) / width;
+  const edges = [view.from];
+  for (const edge of faults.flatMap(({ from, to }) => [from, to]).sort((a, b) => a - b))
+    if (edge - edges.at(-1)! >= shortest && view.to - edge >= shortest) edges.push(edge);
+  const findRow = (seconds: number): number => countWhile(rows.length, (i) => operations.start[rows[i]!]! < seconds);
+  const periods = edges.map((from, i) => {
+    const to = edges[i + 1] ?? view.to;
+    return { fromMs: from * 1000, toMs: to * 1000, own: rows.slice(findRow(from), findRow(to)) };
+  });
+  return PERCENTILES.toReversed().flatMap(({ name, perWindow }) =>
+    periods
+      .flatMap(({ own, ...period }) => {
+        const count = Math.min((period.toMs - period.fromMs) / 1000 / shortest, own.length / perWindow);
+        return measureWindows(operations.latency, own, { ...period, count: Math.max(1, Math.floor(count)) });
+      })
+      .flatMap(({ fromMs, toMs, latency: { [name]: value } }) =>
+        value.hasFewSamples && !value.isLowerBound
+          ? []
+          : { ...value, name, from: fromMs / 1000, to: toMs / 1000, text: `${name} ${formatLatency(value)}` },
+      ),
+  );
+}

@@ -1,0 +1,20 @@
+/** What the plots, their legend and the timeline share. Colours are names of the page's CSS variables. */
+
+/** From the bottom of a bar to its top. */
+export const OUTCOMES = [
+  { name: "ok", colour: "write", shape: "circle", symbol: "●" },
+  { name: "rejected", colour: "quiet", shape: "square", symbol: "■" },
+  { name: "failed", colour: "bad", shape: "triangle-down", symbol: "▼" },
+  { name: "unknown", colour: "unsure", shape: "diamond", symbol: "◆" },
+  { name: "not sent", colour: "unsent", shape: "square", symbol: "█" },
+] as const;
+
+/** `perWindow`: a window of time should have this many operations. */
+export const PERCENTILES = [
+  { name: "p50", colour: "ink", perWindow: 20 },
+  { name: "p95", colour: "good", perWindow: 50 },
+  { name: "p99", colour: "tail", perWindow: 160 },
+] as const;
+
+/** Without the axes, px. */
+export const PLOT_HEIGHTS = { latency: 190, throughput: 64 } as const;
