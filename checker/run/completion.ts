@@ -47,8 +47,10 @@ function listMissing(history: History, record: RunRecord): readonly string[] {
   let next = 0;
   for (const row of rowsByCompletion(completed)) {
     while ((history.faults[next]?.index ?? Infinity) < completed[row]!) service.addFault(history.faults[next++]!);
-    if (type[row] === OK && names[f[row]!] !== "dump")
-      service.add(nodes[node[row]!] ?? "", effectsOfRow(columns, row, record.operations).writes, row >= mainCount);
+    if (names[f[row]!] === "dump") continue;
+    const { writes } = effectsOfRow(columns, row, record.operations);
+    if (type[row] === OK) service.add(nodes[node[row]!] ?? "", writes, row >= mainCount);
+    else if (writes) service.addFailedWrite(columns.errors.get(row) ?? null);
   }
   const failed = Array.from({ length: count - mainCount }, (_, i) => columns.operation(mainCount + i)).filter(
     (op) => op.type !== "ok" && op.f !== "dump",
@@ -85,7 +87,9 @@ function quoteError(failed: readonly Operation[]): string {
   return `: ${formatCount(first[1], "operation")} ended with "${first[0].slice(0, ERROR_LENGTH_MAX)}"`;
 }
 
-/** Where only a leader accepts writes, it does not change this often between two faults. */
+/** Where only a leader accepts writes, it may hand over once before any fault and any failed write, but not twice. */
+const CALM_TURNS_MIN = 3;
+/** It does not change this often between two faults. */
 const TURNS_MIN = 6;
 /** During other faults than kills, it may be deposed again and again. */
 const TURNS_IN_FAULT_MIN = 20;
@@ -103,6 +107,8 @@ export class Service {
   #lastWriter: string | null = null;
   #turns = 0;
   #hasSeveralWriters = false;
+  /** Nothing suggests a change of the leader so far: no fault, and no write that a node refused or left unanswered. */
+  #isCalm = true;
 
   /** `serving`: as in `RunPlan`. */
   constructor(serving: readonly string[]) {
@@ -112,6 +118,12 @@ export class Service {
   addFault({ f, phase }: { readonly f: string; readonly phase: "begin" | "end" }): void {
     if (f !== "kill") this.#activeFaults += phase === "begin" ? 1 : -1;
     this.#turns = 0;
+    this.#isCalm = false;
+  }
+
+  /** Adds a write that failed or whose outcome is unknown. A compare-and-set that found another value is an answer. */
+  addFailedWrite(error: string | null): void {
+    if (error?.startsWith("mismatch") !== true) this.#isCalm = false;
   }
 
   /** Adds a successful operation when it completes. */
@@ -119,7 +131,7 @@ export class Service {
     if (isFinal) this.#served.add(node);
     if (!isWrite) return;
     (isFinal ? this.#written : this.#writers).add(node);
-    const turnsMin = this.#activeFaults === 0 ? TURNS_MIN : TURNS_IN_FAULT_MIN;
+    const turnsMin = this.#isCalm ? CALM_TURNS_MIN : this.#activeFaults === 0 ? TURNS_MIN : TURNS_IN_FAULT_MIN;
     if (!isFinal && node !== this.#lastWriter && ++this.#turns >= turnsMin) this.#hasSeveralWriters = true;
     this.#lastWriter = node;
   }

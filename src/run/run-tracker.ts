@@ -102,8 +102,9 @@ export class RunTracker {
       if (latest.candidates.length % 32 === 0)
         latest.candidates = latest.candidates.filter(({ end }) => end > latest.acknowledged);
     }
+    const { writes } = effectsOf(event.f, invocation.value, this.#operations);
+    if (event.type !== "ok" && writes) this.#service.addFailedWrite(event.error ?? null);
     if (event.type === "ok") {
-      const { writes } = effectsOf(event.f, invocation.value, this.#operations);
       if (writes && this.#keepsWrites) this.writes.acknowledged.push(event.value);
       if (writes && this.#isFinal) this.finalWrites++;
       this.#service.add(event.node ?? "", writes, this.#isFinal);

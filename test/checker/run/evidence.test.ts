@@ -162,12 +162,14 @@ test("only a start that overlaps another fault is excused, and none after the la
   );
 });
 
-test("a few turns at writing count only between two faults", () => {
+test("a few turns at writing count only between two faults, or if nothing has failed", () => {
   const writes = (nodes: string) => nodes.split(" ").flatMap((node) => call(node, "write", 1));
   const turns = writes("n1 n2 n1 n2 n1 n2");
   expect(judge({ heal: [...COMPLETE.heal, ...writes("n2 n1 n2 n1 n2 n1")] })).toContain("n2 accepted writes before");
   expect(judge({ ...PARTITION, during: turns })).toMatch(/^valid/);
-  expect(judge({ early: writes("n1 n2 n1 n2"), heal: [...COMPLETE.heal, ...writes("n1 n2 n1 n2")] })).toMatch(/^valid/);
+  expect(judge({ early: writes("n1 n2 n1") })).toContain("n2 accepted writes before");
+  const deposed = [...call("n1", "write", 1, "fail"), ...writes("n1 n2 n1 n2")];
+  expect(judge({ early: deposed, heal: [...COMPLETE.heal, ...writes("n1 n2 n1 n2")] })).toMatch(/^valid/);
   expect(judge({ early: writes("n2 n2 n2 n2 n1 n1 n1 n1") })).toMatch(/^valid/);
   expect(judge({ early: turns, write: [...call("n2", "write", 2), ...COMPLETE.write] })).toMatch(/^valid/);
 });
