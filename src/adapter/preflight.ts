@@ -80,6 +80,8 @@ export const runPreflight = (options: PreflightOptions): Promise<PreflightResult
 const WAIT_MS = 15_000;
 /** For the other nodes, after one has shown that the request is right. */
 const GRACE_MS = 2000;
+/** For an acknowledgement, after a write has been stored without one. */
+const QUORUM_WAIT_MS = 8000;
 const REQUEST_TIMEOUT_MS = 10_000;
 const RETRY_MS = 100;
 /** These statuses do not change when the cluster has settled. */
@@ -109,6 +111,8 @@ type Keyed = Attempt & { readonly of: Written };
 
 const hasSucceeded = ({ value }: Attempt): boolean => value !== undefined;
 const shows = ({ value, of }: Keyed): boolean => value === of.value;
+const locateValue = ({ reply, of }: Keyed): string | null =>
+  reply !== null && isSuccess(reply.status) ? findValue(reply, of.key, of.value) : null;
 const isRemote = ({ node, of }: Keyed): boolean => node !== of.writer;
 /** The node has understood the request and refused it. */
 const isRefused = (attempt: Attempt): boolean => !hasSucceeded(attempt) && (attempt.reply?.status ?? 500) < 500;
@@ -188,7 +192,7 @@ class Preflight {
     const nodes = typeof writeNodes === "object" ? writeNodes : this.#clientNodes;
     const write = async (node: string) => ({ ...(await this.#write(this.#keyOf(node))), of: this.#keyOf(node) });
     const graceMs = (writeNodes ?? clientNodes) === "leader" ? 0 : GRACE_MS / 2;
-    const deadlineMs = performance.now() + this.#waitMs;
+    const startMs = performance.now();
     for (;;) {
       const attempts = await this.#repeat(nodes, write, { isDone: hasSucceeded, waitMs: GRACE_MS / 2, graceMs });
       const accepted = attempts.filter(hasSucceeded);
@@ -201,11 +205,18 @@ class Preflight {
         throw new Refusal({ field: ["writeNodes"], problem, evidence: refused.lines, correction: listNodes(accepted) });
       }
       const failed = attempts.find(({ reply }) => reply !== null) ?? attempts[0]!;
-      if (await this.#isKeptAnyway(attempts)) return [];
+      const kept = await this.#findKeptWrite(attempts);
+      if (kept !== null && performance.now() - startMs < Math.min(this.#waitMs, QUORUM_WAIT_MS)) continue;
+      if (kept !== null) {
+        Object.assign(this.#result, { hasWorked: true, readers: [kept.node] });
+        this.#warn("a write was stored but not acknowledged", kept);
+        await this.#readMissingKey();
+        return [];
+      }
       const mistake = await this.#findWorkingWrite(nodes, failed);
       // The nodes may have elected a leader meanwhile.
       if (mistake !== null && !(await Promise.all(nodes.map(write))).some(hasSucceeded)) throw new Refusal(mistake);
-      if (mistake === null && (attempts.every(isFinal) || performance.now() > deadlineMs))
+      if (mistake === null && (attempts.every(isFinal) || performance.now() - startMs > this.#waitMs))
         throw new Refusal({
           field: ["http", "write"],
           problem: `no node accepted a write${attempts.every(isFinal) ? "" : ` within ${this.#waitMs / 1000} s`}`,
@@ -217,11 +228,12 @@ class Preflight {
     }
   }
 
-  /** Then the request is right, for example with a quorum that cannot be reached. */
-  async #isKeptAnyway(attempts: readonly Keyed[]): Promise<boolean> {
+  /** A failed write whose value can be read. Then the request is right, for example with a quorum that cannot be reached. */
+  async #findKeptWrite(attempts: readonly Keyed[]): Promise<Keyed | null> {
     const reads = await Promise.all(attempts.map((attempt) => this.#read(attempt.node, attempt.of)));
+    this.#refuseMisread(reads);
     const kept = attempts.find((_, i) => shows(reads[i]!));
-    if (kept === undefined) return false;
+    if (kept === undefined) return null;
     if (kept.reply !== null && isOk({ path: "" }, kept.reply, kept.of.key)) {
       const field = this.#http.write.ok === undefined ? "notDone" : "ok";
       const problem = "the value was stored, but the reply does not count as a success";
@@ -231,9 +243,7 @@ class Preflight {
       const problem = "the value was stored, although the reply is listed as a write that had no effect";
       throw new Refusal({ field: ["http", "write", "notDone"], problem, evidence: kept.lines, correction: "" });
     }
-    this.#result.hasWorked = true;
-    this.#warn("a write was stored but not acknowledged", kept);
-    return true;
+    return kept;
   }
 
   /** Tries the other nodes, and other forms of the request. */
@@ -259,19 +269,16 @@ class Preflight {
   /** Reads every written key on every node, until the values have arrived. At least one has. */
   async #readBack(writes: readonly Keyed[]): Promise<readonly Keyed[]> {
     const pairs = writes.flatMap(({ of }) => this.#clientNodes.map((node) => [node, of] as const));
-    const placeOf = ({ reply, of }: Keyed) =>
-      reply !== null && isSuccess(reply.status) ? findValue(reply, of.key, of.value) : null;
     const reads = await this.#repeat(pairs, ([node, written]) => this.#read(node, written), {
-      isDone: (read) => shows(read) || placeOf(read) !== null,
+      isDone: (read) => shows(read) || locateValue(read) !== null,
       isEnough: (all) =>
         all.every(isFinal) ||
-        (all.some(shows) ? findSilentWriters(all).length === 0 : all.some((read) => placeOf(read) !== null)),
+        (all.some(shows) ? findSilentWriters(all).length === 0 : all.some((read) => locateValue(read) !== null)),
       graceMs: this.#options.definition.clientNodes === "leader" ? 0 : GRACE_MS,
     });
     this.#result.readers = listNodes(reads.filter(shows));
     this.#result.hasWorked = reads.some(shows);
-    const misread = reads.find((read) => !shows(read) && placeOf(read) !== null);
-    if (misread !== undefined) throw new Refusal(this.#explainMisread(misread, placeOf(misread)!));
+    this.#refuseMisread(reads);
     if (reads.some(shows)) return reads;
     const read = reads.find((one) => !isRemote(one)) ?? reads[0]!;
     throw new Refusal({
@@ -280,6 +287,12 @@ class Preflight {
       evidence: [...writes.find(({ of }) => of === read.of)!.lines, ...read.lines],
       advice: "compare the path of the read, and the names in the body of the write, with requests that work",
     });
+  }
+
+  /** If a reply has the value, and the read does not return it. */
+  #refuseMisread(reads: readonly Keyed[]): void {
+    const misread = reads.find((read) => !shows(read) && locateValue(read) !== null);
+    if (misread !== undefined) throw new Refusal(this.#explainMisread(misread, locateValue(misread)!));
   }
 
   #explainMisread({ value, of, lines, reply }: Keyed, place: string): Mistake {

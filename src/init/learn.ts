@@ -6,6 +6,7 @@ import { DefinitionError, type PreflightResult } from "../adapter/preflight.js";
 import type { DatabaseDefinition } from "../client/database.js";
 import { requestJson } from "../client/http-client.js";
 import type { HttpTemplate } from "../client/http-template.js";
+import { UsageError } from "../core/usage-error.js";
 import type { Trial } from "../doctor/try-database.js";
 import { readOpenApi } from "./openapi.js";
 
@@ -29,7 +30,7 @@ export async function fetchRequests({ cluster }: Trial, paths: readonly string[]
 
 /**
  * Applies the corrections of the preflight until it passes. The result is that of the last one.
- * @throws DefinitionError for a mistake without a correction
+ * @throws DefinitionError for a mistake without a correction; UsageError if no write succeeds
  */
 export async function learnReplies(
   { cluster, preflight }: Trial,
@@ -48,6 +49,7 @@ export async function learnReplies(
       learned = setField(learned as unknown as Json, mistake.field, mistake.correction) as unknown as Learned;
       continue;
     }
+    if (result.writers.length === 0) throw new UsageError(`${definition.name} acknowledges no write:`, result.warnings);
     if (result.failing.length > 0 && result.readers.length === 1 && sameJson(result.readers, result.writers)) {
       learned = { ...learned, clientNodes: "leader" };
       continue;

@@ -218,6 +218,17 @@ test("a store that keeps writes and answers 503 is not accused", async () => {
   expect((await kvtestHere(RUN, dir)).exitCode).toBe(0);
 });
 
+test("a store that acknowledges no write is unknown, and a typo in its definition is still named", async () => {
+  const lacksQuorum: Follower = (data, request) => {
+    const reply = answer(data, request);
+    return request.method === "PUT" ? [503, "no quorum"] : reply;
+  };
+  const typo = await createProject({ read: { ...read, value: "/val" } }, {}, refusesWrites, lacksQuorum);
+  expect((await kvtestHere(RUN, typo)).stderr).toContain("use value: /value");
+  const { exitCode, stderr } = await kvtestHere(RUN, await createProject({}, {}, refusesWrites, lacksQuorum));
+  expect([exitCode, stderr]).toEqual([2, expect.stringContaining("a write was stored but not acknowledged")]);
+});
+
 test("kvtest ci and kvtest doctor name the line in the suite", async () => {
   const dir = await createProject({ read: { ...read, value: "/val" } });
   const database = readFileSync(join(dir, "db.yaml"), "utf8").replaceAll(/^/gm, "  ");
