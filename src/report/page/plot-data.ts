@@ -137,10 +137,17 @@ export function listPercentiles(
   { view, width, faults }: { readonly view: Range; readonly width: number; readonly faults: Payload["faults"] },
 ) {
   const shortest = ((view.to - view.from) * WINDOW_PX) / width;
-  const edges = [view.from];
-  for (const edge of faults.flatMap(({ from, to }) => [from, to]).sort((a, b) => a - b))
-    if (edge - edges.at(-1)! >= shortest && view.to - edge >= shortest) edges.push(edge);
   const findRow = (seconds: number): number => countWhile(rows.length, (i) => operations.start[rows[i]!]! < seconds);
+  // Operations that a fault caught in progress belong to it.
+  const widen = (from: number): number => {
+    const caught = rows
+      .slice(findRow(from - shortest), findRow(from))
+      .find((i) => operations.latency.endMs[i]! > from * 1000);
+    return caught === undefined ? from : operations.start[caught]!;
+  };
+  const edges = [view.from];
+  for (const edge of faults.flatMap(({ from, to }) => [widen(from), to]).sort((a, b) => a - b))
+    if (edge - edges.at(-1)! >= shortest && view.to - edge >= shortest) edges.push(edge);
   const periods = edges.map((from, i) => {
     const to = edges[i + 1] ?? view.to;
     return { fromMs: from * 1000, toMs: to * 1000, own: rows.slice(findRow(from), findRow(to)) };
