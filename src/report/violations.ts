@@ -444,8 +444,14 @@ const nameAnomaly = (anomaly: ExplainedAnomaly): string => {
   const { type, edges } = anomaly;
   if (edges.some(isOrder) && findStaleEdge(anomaly) !== null) return "stale read";
   if (isLostUpdate(anomaly)) return "lost update";
-  if (!edges.some(isOrder))
-    return ANOMALY_NAMES[type.replace(/-(item|process|realtime)/g, "")] ?? type.replaceAll("-", " ");
+  if (!edges.some(isOrder)) {
+    const base = type.replace(/-(item|process|realtime)/g, "");
+    // If each order of two writes has a cycle of its own, the type covers them all, and the shown ones may be simpler.
+    const missed = edges.filter(({ kind }) => kind === "rw");
+    const isAdjacent = missed.some(({ to }) => missed.some(({ from }) => from === to));
+    const isShown = { G2: isAdjacent, "G-nonadjacent": missed.length > 1, "G-single": missed.length > 0 }[base] ?? true;
+    return isShown ? (ANOMALY_NAMES[base] ?? type.replaceAll("-", " ")) : "dependency cycle";
+  }
   const kinds = edges.map((edge) => (isOrder(edge) ? "order" : edge.kind)).sort();
   if (kinds.join() === "order,wr") return "read from the future";
   return kinds.join() === "order,rw,wr" && isInversion(edges) ? "new-old inversion" : "reordered transactions";

@@ -39,7 +39,6 @@ export async function recountRun(settings: Settings): Promise<readonly string[]>
   const out = mkdtempSync(join(tmpdir(), "kvtest-recount-"));
   const { dir, violations } = await runTest({ database: "reference", ...settings }, { out });
   const titles = [...recountExplanations(dir, violations), ...recountFigures(dir)];
-  // The files stay if the recount fails.
   rmSync(out, { recursive: true });
   return titles;
 }

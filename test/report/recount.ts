@@ -101,16 +101,18 @@ const show = (value: unknown): string => (value === null ? "nil" : JSON.stringif
 const textOf = ({ what, why }: Violation): string =>
   [...what, " ", ...why].map((phrase) => (typeof phrase === "string" ? phrase : phrase.text)).join("");
 
-/** Throws if the report of this run says anything that its history does not show. Returns the titles. */
+/** Fails the test if the report of this run says anything that its history does not show. Returns the titles. */
 export function recountExplanations(dir: string, violations: readonly IllustratedViolation[]): readonly string[] {
   const recorded = readRecorded(dir);
+  const wrong: string[] = [];
   const [first] = violations;
   if (first !== undefined)
     expect(readFileSync(join(dir, "report.html"), "utf8")).toContain(`</span> ${first.violation.pattern}</span></h1>`);
   for (const { violation, picture } of violations) {
     const calls = violation.operations.map((index) => recorded.calls.find(({ begin }) => begin === index)!);
-    const check = (isTrue: boolean, claim: string): void =>
-      expect(isTrue, `${dir}: ${claim} in "${violation.pattern}: ${textOf(violation)}"`).toBe(true);
+    const check = (isTrue: boolean, claim: string): void => {
+      if (!isTrue) wrong.push(`${claim} in "${violation.pattern}: ${textOf(violation)}"`);
+    };
     check(!calls.includes(undefined!), "the operations");
     const found = { ...recorded, violation, picture, proof: calls, check };
     checkNames(found);
@@ -118,6 +120,8 @@ export function recountExplanations(dir: string, violations: readonly Illustrate
     if (picture.kind === "transactions") checkTransactions(found, picture);
     else checkTitle(found);
   }
+  // The name of the folder has the workload, the mode and the seed.
+  expect.soft(wrong, dir).toEqual([]);
   return violations.map(({ violation }) => violation.pattern);
 }
 
@@ -349,6 +353,7 @@ function checkTransactions(found: Found, { transactions, edges }: Extract<Pictur
       missing.some(({ a, b }) => arrows.some((seen) => seen.kind === "wr" && seen.a === b && seen.b.end < a.begin)),
     "read from the future": () => arrows.some(({ kind, a, b }) => kind === "wr" && b.end < a.begin),
     "reordered transactions": () => isOrdered,
+    "dependency cycle": () => arrows.length > 1,
     "dirty write": () => arrows.every(({ kind }) => kind === "ww"),
     "circular information flow": () => missing.length === 0,
     "aborted read": () => arrows.some(({ a }) => a.type === "fail"),
