@@ -107,7 +107,7 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
   const drawn = violations[chosen];
   if (drawn === undefined) return EMPTY_HTML;
   const { violation, picture } = drawn;
-  const steps: { readonly time: number; readonly sentence: Sentence }[] = [];
+  const steps: { readonly time: number; readonly event?: number; readonly sentence: Sentence }[] = [];
   if (picture.kind === "path" || picture.kind === "intervals") {
     const operations =
       picture.kind === "intervals"
@@ -117,11 +117,15 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
       const at: Sentence =
         op.node === null ? [] : [op.f === "read" ? " from " : " on ", { kind: "node", id: op.node, text: op.node }];
       const outcome = op.type === "ok" ? "" : op.type === "fail" ? " It fails." : " Its outcome is unknown.";
-      steps.push({ time: op.start, sentence: [client(op.process), ` ${describeStep(op)}`, ...at, `.${outcome}`] });
+      steps.push({
+        time: op.start,
+        event: op.invoked,
+        sentence: [client(op.process), ` ${describeStep(op)}`, ...at, `.${outcome}`],
+      });
     }
   }
   if (picture.kind === "transactions")
-    for (const { name, process, invokedTime, completedTime, type, value } of picture.transactions) {
+    for (const { name, process, invoked, completed, invokedTime, completedTime, type, value } of picture.transactions) {
       const work = value
         .slice(0, 4)
         .map(([f, key, argument]) =>
@@ -131,10 +135,15 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
         )
         .concat(value.length > 4 ? [`${value.length - 4} more`] : []);
       if (invokedTime !== null)
-        steps.push({ time: invokedTime, sentence: [client(process), ` begins ${name}: ${formatList(work)}.`] });
+        steps.push({
+          time: invokedTime,
+          event: invoked ?? 0,
+          sentence: [client(process), ` begins ${name}: ${formatList(work)}.`],
+        });
       if (completedTime !== null)
         steps.push({
           time: completedTime,
+          event: completed ?? 0,
           sentence: [
             `${name} ${type === "ok" ? "commits" : type === "fail" ? "aborts" : "ends with an unknown outcome"}.`,
           ],
@@ -156,10 +165,13 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
       ],
     });
   if (steps.length === 0) return EMPTY_HTML;
+  // In a history without times, all are 0.
+  const hasTimes = steps.some(({ time }) => time !== 0);
   return html`<h2>How it happened</h2><ol class="steps">${steps
-    .toSorted((a, b) => a.time - b.time)
+    .toSorted((a, b) => a.time - b.time || (a.event ?? 0) - (b.event ?? 0))
     .map(
-      ({ time, sentence }) => html`<li><time>${formatTime(time)}</time><span>${renderSentence(sentence)}</span></li>`,
+      ({ time, event, sentence }) =>
+        html`<li><time>${hasTimes ? formatTime(time) : `#${event}`}</time><span>${renderSentence(sentence)}</span></li>`,
     )}</ol>`;
 };
 

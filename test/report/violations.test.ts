@@ -4,6 +4,7 @@ import type { History, Operation } from "../../checker/history/operation.js";
 import { readHistory } from "../../checker/history/reader.js";
 import { judgeHistory } from "../../checker/judge.js";
 import type { RecordedMessage } from "../../src/config/message.js";
+import { renderReportParts } from "../../src/report/render.js";
 import type { ReportInput } from "../../src/report/report-input.js";
 import { sentenceText } from "../../src/report/sentence.js";
 import { describeViolations } from "../../src/report/violations.js";
@@ -219,14 +220,17 @@ test("a key is also given by its name in the database", () => {
 });
 
 /** Each line is an event: the client, its type, and the micro-operations. */
-function describeTransactions(level: string, ...events: readonly (readonly [number, string, Json])[]) {
+function checkTransactions(level: string, ...events: readonly (readonly [number, string, Json])[]): ReportInput {
   const lines = events.map(([process, type, value]) => JSON.stringify({ process, type, f: "txn", value }));
   const read = readHistory(lines.join("\n"));
   if (!read.ok) throw new Error(JSON.stringify(read.problems));
   const workload = { name: "rw-register", consistency: [level] } as const;
   const verdict = judgeHistory(read.history, { claims: ["isolation"], workload, allowVacuous: true });
-  return describe({ config: null, schedule: null, history: read.history, verdict, title: "" })[0]?.slice(0, 2);
+  return { config: null, schedule: null, history: read.history, verdict, title: "" };
 }
+
+const describeTransactions = (...args: Parameters<typeof checkTransactions>) =>
+  describe(checkTransactions(...args))[0]?.slice(0, 2);
 
 const alone = (client: number, ...steps: readonly Json[]) =>
   [
@@ -240,6 +244,17 @@ test("a lost update of a deleted key is called a lost update", () => {
   expect(describeTransactions("strict-serializable", ...before, one![0], other![0], one![1], other![1])).toEqual([
     "lost update",
     "Client 2 and client 3 ran overlapping transactions, and neither saw what the other wrote.",
+  ]);
+});
+
+test("the steps of a history without times are in the order of its events", async () => {
+  const [one, other] = [2, 3].map((value) => alone(value, ["r", "x", null], ["w", "x", value]));
+  const { body } = await renderReportParts(checkTransactions("serializable", one![0], other![0], other![1], one![1]));
+  expect([...body.markup.matchAll(/<time>(#\d)<.*?(begins|commits)/g)].map(([, at, what]) => `${at} ${what}`)).toEqual([
+    "#0 begins",
+    "#1 begins",
+    "#2 commits",
+    "#3 commits",
   ]);
 });
 
