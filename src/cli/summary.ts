@@ -1,8 +1,7 @@
 /** Summarizes a verdict in a few lines: the cause, the counterexample and the strongest consistency found. */
 
 import type { StrongestConsistency } from "../../checker/consistency/strongest.js";
-import { drawOperations } from "../../checker/counterexample/picture.js";
-import type { IsolationDetails, ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
+import type { IsolationDetails } from "../../checker/isolation/details.js";
 import { describeVerdict, isEvidence, nameProperty, type RunVerdict } from "../../checker/judge.js";
 import { describeLostWrites } from "../../checker/run/lost-writes.js";
 import { OPERATION_KINDS } from "../../checker/run/performance-details.js";
@@ -10,15 +9,14 @@ import { describeAvailability, describeFigures } from "../../checker/run/perform
 import { hasAllowedExits } from "../../checker/run/survival.js";
 import type { Verdict } from "../../checker/verdict.js";
 import { escapeInvisible } from "../report/chart/html.js";
-import { capitalize, formatOperation, truncate } from "../report/chart/format.js";
+import { capitalize, truncate } from "../report/chart/format.js";
+import type { IllustratedViolation } from "../report/violations.js";
+import { describeFinding, type Finding } from "../report/finding.js";
 import { readCheckerDetails } from "../report/findings.js";
-import { sentenceText } from "../report/sentence.js";
-import type { IllustratedViolation, Picture } from "../report/violations.js";
 import { paint, type Style, wrap } from "./verdict-text.js";
 
 /** Limit for the cause and the counterexample together, so that the output fits into 15 lines. */
 const LINES_MAX = 8;
-const PICTURE_LINES_MAX = 6;
 const NAMES_MAX = 3;
 
 /** `violations`: those of the report, so that both show the same one first. */
@@ -73,12 +71,6 @@ function wrapSentences(text: string, columns: number, linesMax: number): readonl
   }
 }
 
-interface Finding {
-  readonly title: string;
-  readonly cause: string;
-  readonly picture: readonly string[];
-}
-
 function describeOutcome(
   { status, verdicts, claims }: RunVerdict,
   [first]: readonly IllustratedViolation[],
@@ -105,53 +97,7 @@ function describeOutcome(
       cause: capitalize(worst[0]?.because ?? ""),
       picture: [],
     };
-  const { checker, pattern, what, why } = first.violation;
-  const violated = worst.find((verdict) => verdict.checker === checker);
-  // A suspicion about the client is more important than faults and settings.
-  const suspicion = violated?.suspicion;
-  return {
-    title: `${violated === undefined ? checker : describeViolatedClaim(violated)}: ${pattern}`,
-    cause: sentenceText([...what, " ", ...(suspicion === undefined ? why : [capitalize(suspicion.because)])]),
-    picture: drawPicture(first.picture, columns),
-  };
-}
-
-const describeViolatedClaim = (verdict: Verdict<unknown>): string =>
-  ["isolation", "consistency"].includes(verdict.checker) ? `not ${nameProperty(verdict)}` : describeVerdict(verdict);
-
-/** Includes only operations on the keys of the anomaly, if these are known. */
-function formatTransaction(
-  { name, process, type, value }: ShownTransaction,
-  edges: readonly ShownEdge[],
-  columns: number,
-): string {
-  const keys = new Set(edges.map(({ key }) => JSON.stringify(key)));
-  const relevant = value.filter(([, key]) => keys.has(JSON.stringify(key)));
-  const shown = relevant.length === 0 ? value : relevant;
-  const who = `  ${name}  client ${process}: `;
-  return escapeInvisible(who + formatOperation({ f: "", type, value: shown }, columns - who.length).trimStart());
-}
-
-function drawPicture(picture: Picture, columns: number): readonly string[] {
-  if (picture.kind === "replicas") return [];
-  if (picture.kind === "log")
-    return picture.lines.slice(-PICTURE_LINES_MAX).map((line) => truncate(`  ${escapeInvisible(line)}`, columns));
-  if (picture.kind === "transactions") {
-    const lines = picture.transactions.map((txn) => formatTransaction(txn, picture.edges, columns));
-    const hidden = lines.length - PICTURE_LINES_MAX + 1;
-    return hidden <= 1
-      ? lines
-      : [...lines.slice(0, PICTURE_LINES_MAX - 1), `  ${hidden} more transactions: see the report`];
-  }
-  const operations =
-    picture.kind === "intervals"
-      ? picture.operations
-      : [picture.source, picture.write, picture.read].filter((op) => op !== null);
-  if (operations.length === 0) return [];
-  const lines = drawOperations(operations, columns).split("\n");
-  return lines.length > PICTURE_LINES_MAX
-    ? [`  ${operations.length} operations contradict each other: see the report`]
-    : lines;
+  return describeFinding(first, worst, columns);
 }
 
 /** A line below the verdict, such as `  tested     etcd 3.4.23`. */

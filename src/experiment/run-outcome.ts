@@ -1,8 +1,10 @@
 /** What a campaign keeps of a run: whether it refuted a claim, and the violation in words and as a drawing. */
 
 import * as z from "zod";
-import { describeVerdict, isEvidence, type RunVerdict } from "../../checker/judge.js";
+import type { History } from "../../checker/history/operation.js";
+import { isEvidence, type RunVerdict } from "../../checker/judge.js";
 import { describeFinding } from "../report/finding.js";
+import { describeViolations } from "../report/violations.js";
 
 export const violation = z.object({
   /** The checker that found it. Texts may differ between two violations of the same kind, this does not. */
@@ -24,7 +26,13 @@ export interface RunOutcome {
 
 const PICTURE_COLUMNS = 80;
 
-export function summarizeOutcome({ verdict }: { readonly verdict: RunVerdict }): RunOutcome {
+export function summarizeOutcome({
+  history,
+  verdict,
+}: {
+  readonly history: History;
+  readonly verdict: RunVerdict;
+}): RunOutcome {
   const claimed = verdict.verdicts.filter(({ checker }) => verdict.claims.includes(checker));
   const coverage = claimed.find((one) => isEvidence(one) && one.status === "unknown");
   return {
@@ -33,9 +41,12 @@ export function summarizeOutcome({ verdict }: { readonly verdict: RunVerdict }):
     because: verdict.because,
     violations: claimed
       .filter(({ status }) => status === "invalid")
-      .map((refuted) => {
-        const { title, cause, picture } = describeFinding([refuted], PICTURE_COLUMNS);
-        return { checker: refuted.checker, title: title || describeVerdict(refuted), cause, picture: [...picture] };
+      .map(({ checker }) => {
+        const only = { ...verdict, claims: [checker] };
+        // Every refuted claim has a violation.
+        const first = describeViolations({ config: null, schedule: null, history, verdict: only, title: "" })[0]!;
+        const { title, cause, picture } = describeFinding(first, claimed, PICTURE_COLUMNS);
+        return { checker, title, cause, picture: [...picture] };
       }),
   };
 }

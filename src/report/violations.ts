@@ -147,7 +147,7 @@ interface Context extends Recording {
 
 const describeVerdict = (verdict: Verdict<unknown>, context: Context): readonly IllustratedViolation[] => {
   const { linearizable, isolation, converges, survived } = context.details;
-  if (verdict.checker === "survived" && survived !== null) return survived.crashes.map(describeCrash);
+  if (verdict.checker === "survived" && survived?.crashes.length) return survived.crashes.map(describeCrash);
   const found =
     verdict.checker === "linearizable"
       ? (linearizable?.counterexamples ?? [])
