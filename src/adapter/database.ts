@@ -1,5 +1,6 @@
 /** The `Database` of a definition: one that kvtest knows, or a user's. kvtest starts it, or attaches to a running cluster. */
 
+import { guaranteeAll, type Guarantees } from "../config/guarantees.js";
 import { AdapterClient } from "../client/adapter-client.js";
 import { type ChosenPrograms, choosePrograms } from "../client/choose-programs.js";
 import { createDatabaseClient, type DatabaseDefinition, supportsOperation } from "../client/database.js";
@@ -22,6 +23,7 @@ export function createExternalDatabase(chosen: ChosenDatabase, cwd: string): Dat
     name,
     programs: { definition: chosen.definition, cwd },
     plan: (flags, freshSeed) => parseTestFlags(flags, chosen, freshSeed),
+    guarantees: () => listPromises(chosen),
     async describe(test) {
       const { definition, image } = await findPrograms();
       const version = definition.version === undefined ? null : await readVersion(definition.version);
@@ -51,6 +53,15 @@ export function createExternalDatabase(chosen: ChosenDatabase, cwd: string): Dat
       }
     },
   };
+}
+
+/** A run expects everything of a user's database that promises nothing. That is no promise, so only what it states counts. */
+function listPromises({ definition: { name, promises = {} }, isBuiltIn }: ChosenDatabase): Guarantees {
+  const { registers = isBuiltIn ? "linearizable" : null } = promises;
+  const { underFaults = isBuiltIn || registers === "linearizable" } = promises;
+  const reason = `promised by ${name}`;
+  if (!underFaults) return {};
+  return registers === "linearizable" ? guaranteeAll(reason) : { durable: reason };
 }
 
 function describeClients(

@@ -54,7 +54,7 @@ export function readAxes(given: RunFlagValues, problems: string[]): Axes {
         ? [String(value)]
         : typeof value === "string"
           ? parseValues(value, RANGES.includes(flag))
-          : combineRepeated(value);
+          : combineRepeated(value, flag === "set");
     if ("problem" in values) problems.push(`--${toKebabCase(flag)} ${String(value)}: ${values.problem}`);
     else if (values.length > 1) axes.push({ flag, values });
     else fixed[flag] = values[0] ?? "";

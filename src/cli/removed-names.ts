@@ -21,6 +21,7 @@ const ELLE =
 const OPTIONS: { readonly [name: string]: string } = {
   "--columns": "use --map, which takes the same names: --map client=c,start=t0",
   "sweep --repeat": "use --runs",
+  "sweep --within": "use --runs",
   "ci --repeat": "use --runs",
   "shrink --tries": "use --runs",
   "nemesis --interval": "use --nemesis-interval",

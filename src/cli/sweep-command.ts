@@ -1,16 +1,17 @@
 /** `kvtest sweep`: runs the same test with many settings and compares them. */
 
 import { existsSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { Command } from "commander";
-import { writeFileAtomically } from "../run/archive.js";
+import { writeFileAtomically, writeJson } from "../run/archive.js";
 import { CLUSTER_OPTIONS } from "../config/flags.js";
 import { MODE_NAMES, MODES } from "../config/modes.js";
 import { REGISTER_WORKLOADS } from "../workload/register.js";
-import { duration, integer, parseValue } from "../config/option.js";
-import { collectSweep } from "../experiment/collect.js";
+import { NEMESIS_OPTIONS } from "../config/nemesis-flags.js";
+import { integer, parseValue } from "../config/option.js";
 import type { EvaluationResult } from "../experiment/evaluations.js";
-import { runFigures } from "../experiment/figures.js";
+import { type MeasuredRun, runFigures } from "../experiment/figures.js";
 import {
   createSweep,
   type FinishedTask,
@@ -28,11 +29,18 @@ import {
   formatSettingShort,
   parseValues,
   type Setting,
+  toArguments,
   toFlags,
 } from "../experiment/settings.js";
-import { renderPlot, choosePlot } from "../experiment/plot.js";
-import type { SweepReport } from "../experiment/recommendation.js";
-import { formatSweep } from "../experiment/sweep-text.js";
+import { recommendSetting, type SweepReport } from "../experiment/recommendation.js";
+import { type Described, summarizeSweep } from "../experiment/summary.js";
+import { listSweepCharts } from "../experiment/sweep-charts.js";
+import { renderSweep } from "../experiment/sweep-page.js";
+import { formatSweepTable } from "../experiment/sweep-text.js";
+import { escapeInvisible } from "../report/chart/html.js";
+import { renderSvgFile } from "../report/chart/svg-chart.js";
+import type { TestConfig } from "../config/config.js";
+import { readTerminalStyle, wrap } from "./verdict-text.js";
 import { DATABASES } from "../database/catalogue.js";
 import { runSweep } from "../experiment/run-sweep.js";
 import { handleShutdown } from "./signals.js";
@@ -43,7 +51,7 @@ import { REFERENCE_DB } from "../config/external-test.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { quoteArgument } from "../client/quote-argument.js";
 import {
-  findProblems,
+  type Databases,
   addSweptOptions,
   SWEPT_OPTIONS,
   loadDatabases,
@@ -51,12 +59,11 @@ import {
   readAxes,
   type RunFlagValues,
 } from "./many-settings.js";
-import { toKebabCase } from "../../checker/base/text.js";
+import { formatCount, toKebabCase } from "../../checker/base/text.js";
 
 interface Flags {
-  readonly runs: string;
-  readonly within?: string;
-  readonly jobs: string;
+  readonly runs?: string;
+  readonly jobs?: string;
   readonly seed?: string;
   readonly resume?: string;
   readonly out: string;
@@ -70,17 +77,23 @@ interface Flags {
 
 /** Repeated values hide stale reads, so sweeps use distinct values by default. */
 const WORKLOAD = "unique-register";
+/** With few keys, writes replace each other: that hides lost ones, and lets a slow one share the reply of a fast one. */
+const KEYS = "50";
+const JOBS_MAX = 64;
 const PROBLEMS_MAX = 20;
-const PLOTTED = "throughput, which takes --rate max, or write latency against a flag with three numbers or more";
+/** Without `--runs`, simulated runs are repeated until each setting has so many writes: enough for a median within a tenth. */
+const WRITES_MIN = 1000;
+const REPEAT_MAX = 5;
+/** Simulated runs have no folder. So many of those with a violation are repeated to get a report. */
+const REPORTS_MAX = 20;
 
 export function sweepCommand(version: string): Command {
   const command = new Command()
-    .option("--runs <n>", "runs per setting, each with another seed", "1")
-    .option("--within <time>", "repeat until the fastest setting is clear, for at most this time, such as 5m")
-    .option("--jobs <n>", "number of parallel runs; with more than one, latencies are less accurate", "1")
+    .option("--runs <n>", "runs per setting and fault (default: 1; up to 5 if simulated runs have few writes)")
+    .option("--jobs <n>", "parallel runs (default: 1, because more distort latencies; if simulated, one per core)")
     .option("--seed <n>", "seed of the first run of each setting")
     .option("--resume <dir>", "continue an interrupted sweep")
-    .option("--plot <file.svg>", "draw throughput (with --rate max) or write latency as a picture")
+    .option("--plot <file.svg>", "write the first chart: write latency, or throughput with --rate max")
     .option("--list", "list the settings and run nothing")
     .option("--out <dir>", "directory for the results", "runs")
     .option("--json", "print the summary as JSON")
@@ -93,13 +106,16 @@ The options of kvtest run are accepted too, with one or more values:
   --nodes 3,5                two settings
   --write-quorum 1..5        five settings; 100..500/100 counts in steps
   --nemesis none,kill+pause  + joins what kvtest run separates by commas
-  --set wait=0,1             two settings of the database
-The default workload is ${WORKLOAD}, without compare-and-set
+  --set WRITE_QUORUM=1..3    three settings of the database; also lists
+Without any of these, --mode leader and --mode quorum compare their quorums
+in a simulation. The recommended setting guarantees what --expect says; by
+default that no acknowledged write is lost or missed by a read.
+The default workload is ${WORKLOAD} on ${KEYS} keys, without compare-and-set
 if a mode does not promise it.
 
 Examples:
-  kvtest sweep --mode leader --write-quorum 1..5 --runs 5
-  kvtest sweep --mode quorum --read-quorum 1..3 --nemesis none,partition
+  kvtest sweep --mode quorum
+  kvtest sweep --db redis --set wait=0..2 --nemesis partition,kill
   kvtest sweep --mode leader,raft --nodes 3,5 --rate max --plot throughput.svg
   kvtest sweep --resume runs/20261121T120000Z-sweep-writeQuorum
 
@@ -107,7 +123,7 @@ Exit codes: 0 every run is valid, 1 a run is invalid, 2 a run is unknown or
 missing, 254 invalid input`,
     )
     .action(async (flags: Flags) => {
-      allowOnly(command, "resume", ["db", "jobs", "within", "plot", "json", "quiet"]);
+      allowOnly(command, "resume", ["db", "jobs", "plot", "json", "quiet"]);
       const listed = Object.keys(SWEPT_OPTIONS);
       allowOnly(command, "list", [...listed, "runs", "seed", "quiet"]);
       const added = flags.resume === undefined ? await addProjectDatabase(command) : [];
@@ -116,86 +132,109 @@ missing, 254 invalid input`,
 }
 
 async function sweep(flags: Flags, args: readonly string[], version: string): Promise<number> {
-  const jobs = whole("--jobs", flags.jobs, 64);
-  const problems: string[] = [];
-  const withinMs =
-    flags.within === undefined
-      ? 0
-      : parseValue("--within", flags.within, duration({ min: 1, max: 86_400 }, "s"), problems);
-  if (problems.length > 0) throw new UsageError("invalid options:", problems);
-  const begin = flags.resume === undefined ? await begun(flags, args, version) : await resumed(flags, flags.resume);
-  const { dir } = begin;
-  if (dir === null) {
-    for (const setting of begin.plan.settings) process.stdout.write(`${formatSetting(setting)}\n`);
-    return EXIT.valid;
-  }
+  const givenJobs = flags.jobs === undefined ? null : whole("--jobs", flags.jobs, JOBS_MAX);
   const quiet = flags.quiet === true || flags.json === true;
   const log = (line: string): void => void (quiet || process.stderr.write(`${line}\n`));
+  const prepared =
+    flags.resume === undefined ? await planSweep(flags, args, version, log) : await readSweep(flags, flags.resume);
+  if (flags.list === true) {
+    for (const setting of prepared.plan.settings) process.stdout.write(`${formatSetting(setting)}\n`);
+    return EXIT.valid;
+  }
+  const { dir, plan } =
+    "id" in prepared.plan ? { dir: flags.resume!, plan: prepared.plan } : createSweep(flags.out, prepared.plan);
   const shutdown = handleShutdown((name) =>
     log(`\n${name}: stopping the runs in progress (repeat to exit immediately)`),
   );
-  const report = await runUntilDistinct(dir, begin.plan, { jobs, withinMs, signal: shutdown.signal, log }).finally(() =>
-    shutdown.release(),
-  );
+  const jobs = givenJobs ?? (plan.fixed["simulate"] === undefined ? 1 : Math.min(JOBS_MAX, availableParallelism()));
+  const control = { dir, jobs, signal: shutdown.signal, log, mayRepeat: prepared.mayRepeat };
+  const report = await runAll(plan, prepared.tests, control).finally(() => shutdown.release());
+  writeJson(join(dir, SWEEP_FILES.summary), report);
+  writeFileAtomically(join(dir, SWEEP_FILES.page), await renderSweep(report));
   if (flags.plot !== undefined) await drawPlot(flags.plot, report);
-  if (flags.json === true) process.stdout.write(`${JSON.stringify({ dir, ...report })}\n`);
-  else {
-    process.stdout.write(
-      `\n${formatSweep(report)}\n\n  page    ${relativePath(join(dir, SWEEP_FILES.page))}\n  data    ${relativePath(join(dir, SWEEP_FILES.summary))}\n`,
-    );
-    if (report.finished < report.planned)
-      process.stdout.write(`  continue  npx kvtest sweep --resume ${quoteArgument(relativePath(dir))}\n`);
-  }
+  process.stdout.write(`${flags.json === true ? JSON.stringify({ dir, ...report }) : formatResult(dir, report)}\n`);
   return exitCodeOf(report.status);
 }
 
+function formatResult(dir: string, report: SweepReport): string {
+  const { title, sentences } = report.recommendation;
+  const columns = Math.max(40, Math.min(100, readTerminalStyle().columns));
+  const lines = [
+    "",
+    title,
+    ...sentences.flatMap((sentence) => wrap(sentence, columns)),
+    "",
+    ...formatSweepTable(report),
+    "",
+    `  page    ${relativePath(join(dir, SWEEP_FILES.page))}`,
+    `  data    ${relativePath(join(dir, SWEEP_FILES.summary))}`,
+    ...(report.finished < report.planned
+      ? [`  continue  npx kvtest sweep --resume ${quoteArgument(relativePath(dir))}`]
+      : []),
+  ];
+  return lines.map((line) => escapeInvisible(line.replaceAll("\u00a0", " "))).join("\n");
+}
+
+/** A setting of the plan, resolved. */
+interface PlannedSetting extends Described {
+  readonly config: TestConfig;
+}
+
 interface SweepControl {
+  readonly dir: string;
   readonly jobs: number;
-  /** Maximum time for additional runs, if the planned ones do not distinguish the fastest settings. */
-  readonly withinMs: number;
+  /** Whether simulated runs may be added for more samples. */
+  readonly mayRepeat: boolean;
   readonly signal: AbortSignal;
   readonly log: (line: string) => void;
 }
 
-async function runUntilDistinct(
-  dir: string,
-  planned: SweepPlan,
-  { jobs, withinMs, signal, log }: SweepControl,
-): Promise<SweepReport> {
-  const settings = planned.settings.map((setting) => ({ ...planned.fixed, ...setting }));
-  const databases = await loadDatabases(settings);
-  const configs = settings.map((setting) => {
-    const parsed = parseSetting(databases, setting, planned.seed);
-    if (parsed.ok) return parsed.value.test;
-    throw new UsageError("invalid options:", parsed.problems);
-  });
-  const began = performance.now();
-  for (let plan = planned; ; ) {
+async function runAll(first: SweepPlan, tests: readonly PlannedSetting[], control: SweepControl): Promise<SweepReport> {
+  const { dir, jobs, mayRepeat, signal, log } = control;
+  let plan = first;
+  const summarize = (): SweepReport => {
+    const runs = readFinished(dir, runFigures).flatMap(({ result, setting, repeat, dir: folder }): MeasuredRun | [] => {
+      const config = tests[setting]?.config;
+      return result === null || config === undefined ? [] : { ...result, config, setting, repeat, dir: folder };
+    });
+    // Parallel runs end in any order, which must not change the examples.
+    const summary = summarizeSweep(
+      plan,
+      tests,
+      runs.toSorted((a, b) => a.repeat - b.repeat),
+    );
+    return { ...summary, recommendation: recommendSetting(summary) };
+  };
+  while (true) {
     const earlier = readFinished(dir, runFigures);
     const tasks = remainingTasks(plan, earlier);
-    log(
-      `${plan.settings.length} settings, ${plan.repeat} run${plan.repeat === 1 ? "" : "s"} each, seed ${plan.seed}; ${tasks.length} to do, in ${relativePath(dir)}`,
-    );
-    const onEnd = progressOf(plan, new TimeEstimate(jobs, earlier), log);
-    await runSweep({ dir, plan, tasks, jobs, signal, onEnd });
-    const report = await collectSweep(dir, plan, configs);
-    const spentMs = performance.now() - began;
-    const affordable = Math.floor(((withinMs - spentMs) * plan.repeat) / spentMs);
-    const more = Math.min(Math.ceil(plan.repeat / 2), affordable);
-    const isOpen = report.recommendations.some((one) => one.isOpen);
-    if (!isOpen || more < 1 || signal.aborted || report.finished < report.planned) return report;
-    plan = { ...plan, repeat: plan.repeat + more };
+    log(`${formatCount(tasks.length, "run")} to do, with seeds from ${plan.seed}, in ${relativePath(dir)}`);
+    await runSweep({ ...control, plan, tasks, onEnd: progressOf(plan, new TimeEstimate(jobs, earlier), log) });
+    const { settings, finished, planned } = summarize();
+    const fewest = Math.min(...settings.map(({ write }) => write.latency?.samples ?? WRITES_MIN));
+    const repeat = Math.min(REPEAT_MAX, Math.ceil((plan.repeat * WRITES_MIN) / fewest));
+    const isSimulated = plan.fixed["simulate"] !== undefined;
+    if (!mayRepeat || !isSimulated || signal.aborted || finished < planned || repeat <= plan.repeat) break;
+    plan = { ...plan, repeat };
     writePlan(dir, plan);
   }
+  const examples = summarize().settings.flatMap(({ properties }) => properties.flatMap(({ example }) => example ?? []));
+  const missing = examples.filter((one) => one.dir === null).map(({ setting, repeat }) => ({ setting, repeat }));
+  const tasks = [...new Map(missing.map((task) => [JSON.stringify(task), task])).values()].slice(0, REPORTS_MAX);
+  if (tasks.length > 0 && !signal.aborted)
+    log(`writing the reports of ${formatCount(tasks.length, "run")} with a violation`);
+  await runSweep({ ...control, plan, tasks, withReports: true, onEnd: () => undefined });
+  return summarize();
 }
 
-interface Begun {
-  /** null if the settings are only listed. */
-  readonly dir: string | null;
-  readonly plan: SweepPlan;
+interface Prepared {
+  /** Without an id, it has no folder yet. */
+  readonly plan: SweepPlan | Omit<SweepPlan, "format" | "id" | "startedAt">;
+  readonly tests: readonly PlannedSetting[];
+  readonly mayRepeat: boolean;
 }
 
-async function resumed({ db: named, plot }: Flags, dir: string): Promise<Begun> {
+async function readSweep({ db: named, plot }: Flags, dir: string): Promise<Prepared> {
   const plan = readPlan(dir);
   if ("problem" in plan) throw new UsageError("cannot continue this sweep:", [plan.problem]);
   const settings = plan.settings.map((setting) => ({ ...plan.fixed, ...setting }));
@@ -204,11 +243,39 @@ async function resumed({ db: named, plot }: Flags, dir: string): Promise<Begun> 
     if (!settings.some((setting) => (setting["db"] ?? REFERENCE_DB) === db))
       foreign.push(`--db ${db}: the sweep does not test it`);
   if (foreign.length > 0) throw new UsageError("cannot continue this sweep:", foreign);
-  const databases = await loadDatabases(settings);
-  const invalid = settings.flatMap((setting) => findProblems(databases, setting));
-  const problems = [...new Set(invalid), ...problemsOfPlot(plot, plan)];
-  if (problems.length > 0) throw new UsageError("cannot continue this sweep:", problems);
-  return { dir, plan };
+  const problems = [...problemsOfPlot(plot, plan)];
+  const tests = resolveSettings(await loadDatabases(settings), plan, problems);
+  if (problems.length > 0) throw new UsageError("cannot continue this sweep:", problems.slice(0, PROBLEMS_MAX));
+  return { plan, tests, mayRepeat: false };
+}
+
+/** Appends each problem once, for the first setting that has it. */
+function resolveSettings(
+  databases: Databases,
+  { fixed, settings, seed }: Pick<SweepPlan, "fixed" | "settings" | "seed">,
+  problems: string[],
+): readonly PlannedSetting[] {
+  const known = new Set<string>();
+  return settings.flatMap((setting) => {
+    const parsed = parseSetting(databases, { ...fixed, ...setting }, seed);
+    if (parsed.ok) {
+      const { test, code } = parsed.value;
+      const { protocol } = test;
+      const guarantees = code.database.guarantees?.(test) ?? {};
+      if (protocol.mode !== "external")
+        return { config: test, database: `reference store, ${protocol.mode} mode`, guarantees };
+      const own = protocol.isBuiltIn === true ? (DATABASES[protocol.database]?.settings ?? {}) : {};
+      const meanings = Object.fromEntries(
+        Object.entries(own).map(([name, { about }]) => [`set ${name}`, { unit: about }]),
+      );
+      return { config: test, database: protocol.database, guarantees: { meanings, ...guarantees } };
+    }
+    for (const problem of parsed.problems) {
+      if (!known.has(problem)) problems.push(`${problem} (${formatSetting(setting)})`);
+      known.add(problem);
+    }
+    return [];
+  });
 }
 
 /** The code of a definition runs only if the user names the file on the command line. */
@@ -231,20 +298,28 @@ function findForeignFlags({ fixed, settings }: SweepPlan): readonly string[] {
   return foreign.map((flag) => `${SWEEP_FILES.plan}: --${toKebabCase(flag)} is not a flag of a sweep`);
 }
 
-async function begun(flags: Flags, args: readonly string[], version: string): Promise<Begun> {
+async function planSweep(
+  flags: Flags,
+  args: readonly string[],
+  version: string,
+  log: (line: string) => void,
+): Promise<Prepared> {
   const problems: string[] = [];
-  const repeat = whole("--runs", flags.runs, 10_000);
+  const repeat = whole("--runs", flags.runs ?? "1", 10_000);
   const seed =
     flags.seed === undefined ? Math.floor(Math.random() * 2 ** 31) : whole("--seed", flags.seed, 2 ** 32 - 1, 0);
-  const sources = await loadDatabases((flags.db?.split(",") ?? []).map((db) => ({ db: db.trim() })));
-  const hasWorkload = [...sources.values()].some(
+  const databases = await loadDatabases((flags.db?.split(",") ?? []).map((db) => ({ db: db.trim() })));
+  const hasWorkload = [...databases.values()].some(
     ({ workload, options, database }) =>
       (workload ?? options?.workload) !== undefined || "maelstrom" in (database ?? {}),
   );
+  const isReference = (flags.db ?? REFERENCE_DB) === REFERENCE_DB;
+  const usual = isReference ? chooseUsualSweep(flags) : {};
   const { axes, fixed } = readAxes(
     {
-      ...(!hasWorkload && { workload: WORKLOAD }),
-      ...((flags.db ?? REFERENCE_DB) === REFERENCE_DB ? defaultsForModes(flags) : {}),
+      ...(!hasWorkload && flags["workload"] === undefined && { workload: WORKLOAD, keys: KEYS }),
+      ...(isReference && defaultsForModes(flags)),
+      ...toFlags(usual),
       ...flags,
     },
     problems,
@@ -253,23 +328,35 @@ async function begun(flags: Flags, args: readonly string[], version: string): Pr
   if (many > SETTINGS_MAX) problems.push(`${many} settings: more than ${SETTINGS_MAX}`);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   const settings = combineSettings(axes);
-  problems.push(...problemsOfPlot(flags.plot, { fixed, settings }));
-  const databases = await loadDatabases(settings.map((setting) => ({ ...fixed, ...setting })));
-  const wrong = new Map<string, string>();
-  for (const setting of settings) {
-    // Reports each problem once, for the first setting that has it.
-    for (const problem of findProblems(databases, { ...fixed, ...setting }))
-      if (!wrong.has(problem)) wrong.set(problem, formatSetting(setting));
-  }
-  if (wrong.size > 0 || problems.length > 0) {
-    const all = [...problems, ...[...wrong].map(([problem, label]) => `${problem} (${label})`)];
-    throw new UsageError("invalid options:", all.slice(0, PROBLEMS_MAX));
-  }
-  const given = flags.seed === undefined ? ["--seed", String(seed)] : [];
-  const command = ["npx kvtest sweep", ...[...args, ...given].map(quoteArgument)].join(" ");
-  const of = { version, command, fixed, axes: axes.map(({ flag }) => flag), settings, repeat, seed };
-  if (flags.list === true) return { dir: null, plan: { format: 1, id: "", startedAt: "", ...of } };
-  return createSweep(flags.out, of);
+  problems.push(...problemsOfPlot(flags.plot, { settings }));
+  const tests = resolveSettings(databases, { fixed, settings, seed }, problems);
+  if (problems.length > 0) throw new UsageError("invalid options:", problems.slice(0, PROBLEMS_MAX));
+  if (Object.keys(usual).length > 0) log(`no setting has several values, so adding ${toArguments(usual).join(" ")}`);
+  const given = [...args, ...toArguments(usual), ...(flags.seed === undefined ? ["--seed", String(seed)] : [])];
+  const command = ["npx kvtest sweep", ...given.map(quoteArgument)].join(" ");
+  const plan = { version, command, fixed, axes: axes.map(({ flag }) => flag), settings, repeat, seed };
+  return { plan, tests, mayRepeat: (flags.runs ?? usual["runs"]) === undefined };
+}
+
+/** If the user names nothing to compare: the sensible settings of the mode, under the usual faults. Given options stay. */
+function chooseUsualSweep(flags: Flags): Setting {
+  const { mode = CLUSTER_OPTIONS.mode.default, nodes, datacenters, hosts, network, nemesis, faults, set } = flags;
+  const usual = MODE_NAMES.filter((name) => name === mode).map((name) => MODES[name].sweep)[0];
+  const isComparing = readAxes(flags, []).axes.some(({ flag }) => !(flag in NEMESIS_OPTIONS));
+  const count = Number(nodes ?? usual?.nodes);
+  if (usual === undefined || isComparing || !(count > 1) || (datacenters ?? hosts ?? set) !== undefined) return {};
+  const axes = usual.axes(count);
+  if (Object.keys(axes).some((option) => option in flags)) return {};
+  const all = {
+    nodes: String(count),
+    ...axes,
+    ...(network === undefined && { simulate: "" }),
+    ...((nemesis ?? faults) === undefined && { nemesis: "none,partition,kill" }),
+    timeLimit: "15",
+    rate: "100",
+    runs: "1",
+  };
+  return Object.fromEntries(Object.entries(all).filter(([option]) => !(option in flags)));
 }
 
 const defaultsForModes = (flags: Flags): RunFlagValues => ({ ...followersFor(flags), ...commonOperations(flags) });
@@ -294,20 +381,22 @@ function followersFor({ mode = CLUSTER_OPTIONS.mode.default, nodes, writeQuorum 
 }
 
 /** Problems that would prevent the plot, checked before anything runs. */
-function problemsOfPlot(file: string | undefined, plan: Pick<SweepPlan, "fixed" | "settings">): readonly string[] {
+function problemsOfPlot(file: string | undefined, plan: Pick<SweepPlan, "settings">): readonly string[] {
   if (file === undefined) return [];
   return [
     ...(file.endsWith(".svg") ? [] : [`--plot ${file}: expected a file name that ends in .svg`]),
     ...(existsSync(dirname(resolve(file))) ? [] : [`--plot ${file}: no such directory: ${dirname(file)}`]),
-    ...(choosePlot(plan) === null ? [`--plot ${file}: draws ${PLOTTED}`] : []),
+    ...(plan.settings.length < 2
+      ? [`--plot ${file}: there is only one setting (expected an option with several values)`]
+      : []),
   ];
 }
 
 async function drawPlot(file: string, summary: SweepReport): Promise<void> {
-  const svg = await renderPlot(summary);
-  if (svg === null)
+  const [chart] = listSweepCharts(summary);
+  if (chart === undefined)
     process.stderr.write(`kvtest: ${file} was not written, because no run has the required measurements\n`);
-  else writeFileAtomically(file, svg);
+  else writeFileAtomically(file, await renderSvgFile(chart));
 }
 
 function whole(flag: string, text: string, max: number, min = 1): number {

@@ -1,6 +1,7 @@
 /** ABD mode: an atomic register over majorities, without a leader. */
 
 import type { AbdConfig } from "../replica/protocol/wire.js";
+import { guaranteeAll } from "./guarantees.js";
 import { EVERYTHING } from "./mode-claims.js";
 import { type Mode } from "./mode.js";
 
@@ -11,6 +12,7 @@ export const ABD_MODE: Mode<AbdConfig> = {
   describe: (_, nodes) => [`abd: an atomic register over majorities of ${nodes}`],
   claims: [{ name: "abd", claims: EVERYTHING }],
   listWeakSettings: () => [],
+  guarantees: (_, nodes) => (nodes < 2 ? {} : guaranteeAll("majorities overlap")),
   leadership: () => "none",
   cas: "none",
 };

@@ -2,6 +2,8 @@
 
 import { majorityOf } from "../../checker/base/quorum.js";
 import type { Failover, LeaderConfig } from "../replica/protocol/wire.js";
+import { formatCount } from "../../checker/base/text.js";
+import type { Guarantees } from "./guarantees.js";
 import { EVENTUAL, EVERYTHING, ONE_KEY } from "./mode-claims.js";
 import {
   type Mode,
@@ -55,6 +57,8 @@ export const LEADER_MODE: Mode<LeaderConfig> = {
     },
   ],
   listWeakSettings,
+  guarantees: listGuarantees,
+  sweep: { nodes: 5, axes: (nodes) => ({ writeQuorum: `0..${nodes - 1}`, readFrom: "leader,any" }) },
   cas: "atomic",
   leadership: ({ leader, failover }) => (failover === undefined ? { always: leader } : "elected"),
   findTransactionProblem: ({ readFrom }) =>
@@ -140,6 +144,20 @@ function describeLeader(protocol: LeaderConfig, nodes: number): readonly string[
         : `reads from ${readQuorum} of ${nodes} replicas`,
     ...(isolation === undefined ? [] : [`isolation ${isolation}`]),
   ];
+}
+
+function listGuarantees({ writeQuorum, readFrom, readQuorum, failover }: LeaderConfig, nodes: number): Guarantees {
+  const followers = writeQuorum === 0 ? "only the leader" : `${formatCount(writeQuorum, "follower")} and the leader`;
+  const meanings = { writeQuorum: { unit: "followers besides the leader", value: followers } };
+  if (failover === "naive") return { meanings };
+  const overlaps = writeQuorum + 1 + (readFrom === "quorum" ? readQuorum : 1) > nodes;
+  const atLeader = "the leader answers all reads";
+  return {
+    meanings,
+    ...(overlaps && { fresh: "every read asks a node that has the write" }),
+    ...(readFrom === "leader" && { fresh: atLeader, linearizable: atLeader }),
+    ...(writeQuorum > 0 && { durable: `each write is on ${writeQuorum + 1} disks` }),
+  };
 }
 
 function listWeakSettings({ writeQuorum, readFrom, failover, isolation }: LeaderConfig): readonly SettingProblem[] {

@@ -4,6 +4,7 @@ import { majorityOf } from "../../checker/base/quorum.js";
 import type { LeaderConfig, NodeName, ProtocolConfig } from "../replica/protocol/wire.js";
 import { ISOLATIONS } from "./config.js";
 import type { DatacenterConfig } from "./datacenters.js";
+import type { Guarantees } from "./guarantees.js";
 import { invalidValue } from "./invalid-value.js";
 import { choice, createReader, duration, type Flags, type OptionSpecs, orWord, TEXT } from "./option.js";
 import type { ModeClaim } from "./mode-claims.js";
@@ -28,6 +29,10 @@ export interface Mode<Config extends ProtocolConfig = ProtocolConfig> {
   repairsReplicas?(protocol: Config): boolean;
   /** Settings that permit violations of linearizability. */
   listWeakSettings(protocol: Config, nodes: number): readonly SettingProblem[];
+  /** What these settings rule out. Absent: nothing. */
+  guarantees?(protocol: Config, nodes: number): Guarantees;
+  /** The options with which `kvtest sweep` compares its sensible settings, on so many nodes by default. */
+  readonly sweep?: { readonly nodes: number; axes(nodes: number): { readonly [option: string]: string } };
   leadership(protocol: Config): Leadership;
   /** Absent: the mode has no transactions. Returns the setting that excludes them, or null. */
   findTransactionProblem?(protocol: Config): SettingProblem | null;

@@ -13,6 +13,7 @@ import {
   INTERVAL,
   readSettings,
 } from "./mode.js";
+import type { Guarantees } from "./guarantees.js";
 import { invalidValue } from "./invalid-value.js";
 import { choice, integer, ON_OFF, type OptionSpecs, orWord } from "./option.js";
 
@@ -95,6 +96,8 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
   expectedModel: (protocol, nodes) =>
     listWeakSettings(protocol, nodes).some(({ option }) => option !== "--mode quorum") ? "linearizable" : "regular",
   listWeakSettings,
+  guarantees: listGuarantees,
+  sweep: { nodes: 3, axes: (nodes) => ({ readQuorum: `1..${nodes}`, writeQuorum: `1..${nodes}` }) },
   cas: "weak",
   leadership: () => "none",
   client: { tombstones: true },
@@ -228,6 +231,26 @@ function listWeakSettings(protocol: QuorumConfig, nodes: number): readonly Setti
   if (found.length > 0) return found;
   const reason = "A failed write can stay on some replicas, so that reads see it, miss it and see it again.";
   return [{ option: "--mode quorum", reason }];
+}
+
+function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
+  const { readQuorum, writeQuorum, quorumScope, replicas = nodes, sloppyQuorum, tombstoneConfirm } = protocol;
+  const isStrict =
+    tombstoneConfirm !== false && listWeakSettings(protocol, nodes).every(({ option }) => option === "--mode quorum");
+  const unit = `of ${replicas} replicas`;
+  return {
+    meanings: {
+      readQuorum: { unit, value: `reads ask ${readQuorum} ${unit}` },
+      writeQuorum: { unit, value: `writes wait for ${writeQuorum} ${unit}` },
+    },
+    ...(isStrict && { fresh: quorumScope === undefined ? "R + W > N" : "majorities overlap" }),
+    // A data centre may have a single node.
+    ...(writeQuorum > 1 &&
+      quorumScope !== "local" &&
+      sloppyQuorum !== true && {
+        durable: `each write is on ${quorumScope === undefined ? writeQuorum : "several"} disks`,
+      }),
+  };
 }
 
 function restrictQuorum(protocol: QuorumConfig, { before, names }: RemainingNodes): QuorumConfig | null {

@@ -2,6 +2,7 @@
 
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import type { RaftConfig } from "../replica/protocol/wire.js";
+import { guaranteeAll } from "./guarantees.js";
 import { EVERYTHING } from "./mode-claims.js";
 import { type Mode, type ModeInput, readSettings } from "./mode.js";
 import { invalidValue } from "./invalid-value.js";
@@ -39,6 +40,10 @@ export const RAFT_MODE: Mode<RaftConfig> = {
     read === "lease" && leaseClockBound === null
       ? [{ option: "--set lease-clock-bound=off", reason: "An old leader answers reads if its clock is slow." }]
       : [],
+  guarantees: ({ read, leaseClockBound, voters }, nodes) =>
+    (voters?.length ?? nodes) < 2 || (read === "lease" && leaseClockBound === null)
+      ? {}
+      : guaranteeAll("promised by Raft"),
   cas: "atomic",
   leadership: () => "elected",
   findTransactionProblem: () => null,

@@ -1,6 +1,7 @@
 /** Sequencer mode: one node assigns every write a position in a total order. */
 
 import type { SequencerConfig } from "../replica/protocol/wire.js";
+import { guaranteeAll } from "./guarantees.js";
 import { EVENTUAL, EVERYTHING } from "./mode-claims.js";
 import { type Mode, type ModeInput, parseReplicaQuorums, readSettings, scaleQuorums } from "./mode.js";
 import { choice, type OptionSpecs } from "./option.js";
@@ -31,6 +32,10 @@ export const SEQUENCER_MODE: Mode<SequencerConfig> = {
     consistency === "eventual"
       ? [{ option: "--set reads=eventual", reason: "Reads do not wait for the latest position." }]
       : [],
+  guarantees: ({ consistency, writeQuorum }) => ({
+    ...(consistency === "linearizable" && guaranteeAll("reads wait for the order")),
+    durable: writeQuorum > 1 ? `each write is on ${writeQuorum} disks` : undefined,
+  }),
   cas: "atomic",
   leadership: ({ sequencer }) => ({ always: sequencer }),
   client: { switchesNodes: true },

@@ -8,7 +8,7 @@ import { summarizeOutcome } from "./run-outcome.js";
 /** `checkers`: those whose verdicts the evaluation needs. */
 export const EVALUATIONS = {
   /** For `kvtest sweep`. */
-  figures: { checkers: ["linearizable", "fresh", "converges", "statistics"], evaluate: measureRun },
+  figures: { checkers: ["linearizable", "fresh", "converges"], evaluate: measureRun },
   /** For `kvtest campaign`. The claims decide. */
   outcome: { checkers: [], evaluate: summarizeOutcome },
 } as const satisfies {

@@ -1,19 +1,14 @@
-/** Measurements of one run of a sweep. */
+/** What a sweep keeps of one run. It measures nothing itself: the figures are those of the run's verdict and report. */
 
 import * as z from "zod";
-import { quantile, sortNumbers } from "../../checker/quantile.js";
-import type { History, Operation } from "../../checker/history/operation.js";
-import { registersOf } from "../../checker/history/registers.js";
-import { computeReadBounds, FRESH, UNWRITTEN } from "../../checker/staleness/per-read.js";
-import type { RunVerdict } from "../../checker/judge.js";
-import { datacenterOf, homeOfThread } from "../config/datacenters.js";
-import type { TestConfig } from "../config/flags.js";
-import { readCheckerDetails } from "../report/findings.js";
-import { findReadsAfterWrites } from "./prediction.js";
-import { summarizeOutcome, violation } from "./run-outcome.js";
-import type { Figures } from "../../checker/run/performance-details.js";
+import type { History } from "../../checker/history/operation.js";
+import { isEvidence, nameProperty, type RunVerdict } from "../../checker/judge.js";
+import type { KindFigures } from "../../checker/run/performance-details.js";
 import { measurePerformance } from "../../checker/run/performance.js";
-import { listMainOperations } from "../../checker/run/run-record.js";
+import type { TestConfig } from "../config/flags.js";
+import { truncate } from "../report/chart/format.js";
+import { latencySchema, readCheckerDetails } from "../report/findings.js";
+import { collectSamples, predictionSamples } from "./predict-all.js";
 
 export interface JudgedRun {
   readonly config: TestConfig;
@@ -21,165 +16,99 @@ export interface JudgedRun {
   readonly verdict: RunVerdict;
 }
 
-const latency = z.object({ p50: z.number(), p95: z.number(), p99: z.number() });
-export type Latency = Readonly<z.output<typeof latency>>;
+const status = z.enum(["valid", "unknown", "invalid"]);
+const latency = latencySchema.nullable();
+const measured = z.number().nullable();
+
+const kindFigures = z.object({
+  ok: z.number(),
+  throughput: measured,
+  /** Outside faults, and during them. */
+  latency,
+  latencyInFaults: latency,
+  /** During faults, if the run had any. */
+  availability: measured,
+  datacenters: z.array(z.object({ name: z.string(), latency, availability: measured })),
+});
 
 /** They are stored in the folder of the sweep, which may come from somebody else. */
 export const runFigures = z.object({
-  status: z.enum(["valid", "unknown", "invalid"]),
-  /** null: not checked. */
-  linearizable: z.enum(["valid", "unknown", "invalid"]).nullable(),
-  violations: z.array(violation),
-  /** Latencies of successful operations, ms; null: there were none. */
-  operations: latency.nullable(),
-  read: latency.nullable(),
-  write: latency.nullable(),
-  /** Successful operations per second, without the final reads. */
-  throughput: z.number(),
-  /** Share of operations that were answered, while a fault was active if the run had one. */
-  availability: z.number(),
-  /** Number of reads that could be checked, and of those that are proven stale. */
-  reads: z.number(),
-  stale: z.number(),
-  /** How long the value of the stalest read had been overwritten, ms. */
-  stalestMs: z.number().nullable(),
-  /** Time until all replicas agreed, ms; null: no agreement was observed. */
-  convergeMs: z.number().nullable(),
-  agreed: z.boolean().nullable(),
-  /** null: no replica reported its state. */
-  lostWrites: z.number().nullable(),
-  /** Of the clients in each data centre; empty if there is only one. */
-  datacenters: z.array(
-    z.object({ name: z.string(), operations: latency.nullable(), reads: z.number(), stale: z.number() }),
+  status,
+  /** What the run required, and linearizability. */
+  checks: z.array(
+    z.object({ checker: z.string(), name: z.string(), status, because: z.string(), isClaimed: z.boolean() }),
   ),
-  /** What predictions are based on; null: the run does not meet their assumptions. */
-  samples: z
-    .object({
-      /** Latencies, ms, ascending. Of many, only evenly spaced quantiles are kept. */
-      readsMs: z.array(z.number()),
-      writesMs: z.array(z.number()),
-      afterWrites: z.array(z.object({ sinceMs: z.number(), sameNode: z.boolean(), fresh: z.boolean() })),
-    })
-    .nullable(),
+  /** Why the run is no evidence, such as a fault without effect; null: it is. `isFailure`: a node crashed. */
+  problem: z.object({ because: z.string(), isFailure: z.boolean() }).nullable(),
+  faults: z.number(),
+  /** Here and below, null means "not measured". */
+  read: kindFigures.nullable(),
+  write: kindFigures.nullable(),
+  stale: z.object({ reads: z.number(), count: z.number(), inversions: z.number(), maxMs: measured }).nullable(),
+  lost: z.object({ count: z.number(), possibly: z.number() }).nullable(),
+  samples: predictionSamples.nullable(),
 });
 export type RunFigures = Readonly<z.output<typeof runFigures>>;
 
 /** A run with its place in the sweep. */
 export interface MeasuredRun extends RunFigures {
   readonly config: TestConfig;
-  readonly seed: number;
-  /** Name of the run's folder within `runs/`; null: it was simulated. */
+  /** Index into the settings of the plan. */
+  readonly setting: number;
+  readonly repeat: number;
+  /** Name of the run's folder within `runs/`; null: it was simulated in memory. */
   readonly dir: string | null;
 }
 
+const BECAUSE_MAX = 300;
+
 export function measureRun({ config, history, verdict }: JudgedRun): RunFigures {
-  const { fresh, converges } = readCheckerDetails(verdict);
-  const { read, write } = measurePerformance(history);
-  const latenciesOf = (names: readonly string[]): Float64Array =>
-    sortNumbers(
-      listMainOperations(history).flatMap((op) =>
-        names.includes(op.f) && op.type === "ok" && op.completedTime !== null
-          ? [(op.completedTime - op.invokedTime) / 1e6]
-          : [],
-      ),
-    );
-  const [readsMs, writesMs] = [latenciesOf(["read"]), latenciesOf(["write"])];
-  const hasStates = converges !== null && converges.replicas.length > 0;
+  const { read, write, faults } = measurePerformance(history);
+  const { fresh } = readCheckerDetails(verdict);
+  const isClaimed = ({ checker }: { readonly checker: string }): boolean => verdict.claims.includes(checker);
+  // A database that promises nothing is compared like any other.
+  const evidence = verdict.verdicts.filter((one) => isEvidence(one) && isClaimed(one) && one.checker !== "expected");
+  const problem = evidence.find((one) => one.status === "invalid") ?? evidence.find((one) => one.status !== "valid");
   return {
     status: verdict.status,
-    linearizable: verdict.verdicts.find(({ checker }) => checker === "linearizable")?.status ?? null,
-    violations: [...summarizeOutcome({ verdict }).violations],
-    operations: toLatency(latenciesOf(["read", "write", "cas"])),
-    read: toPercentiles(read?.latency ?? null),
-    write: toPercentiles(write?.latency ?? null),
-    throughput: measureThroughput(history, config.timeLimitMs),
-    availability: Math.min(...[read, write].map((kind) => (kind?.duringFaults ?? kind)?.availability ?? 1)),
-    reads: fresh?.reads ?? 0,
-    stale: fresh?.stale ?? 0,
-    stalestMs: fresh?.staleForMs?.max ?? null,
-    convergeMs: converges?.timeToAgreeMs ?? null,
-    agreed: hasStates ? converges.agreed : null,
-    lostWrites: verdict.lostWrites?.count ?? null,
-    datacenters: measureDatacenters(config, history),
-    samples: isPredictable(config)
-      ? {
-          readsMs: sampleEvenly(readsMs),
-          writesMs: sampleEvenly(writesMs),
-          afterWrites: sampleEvenly(findReadsAfterWrites(history)),
-        }
-      : null,
+    checks: verdict.verdicts
+      .filter((one) => !isEvidence(one) && (isClaimed(one) || one.checker === "linearizable"))
+      .map((one) => ({
+        checker: one.checker,
+        name: nameProperty(one),
+        status: one.status,
+        because: truncate(one.because, BECAUSE_MAX),
+        isClaimed: isClaimed(one),
+      })),
+    problem:
+      problem === undefined
+        ? null
+        : {
+            because: truncate(problem.because.replace(/^Inconclusive: /, ""), BECAUSE_MAX),
+            isFailure: problem.status === "invalid",
+          },
+    faults: faults.length,
+    read: read && selectFigures(read),
+    write: write && selectFigures(write),
+    stale:
+      fresh === null || fresh.reads === 0
+        ? null
+        : {
+            reads: fresh.reads,
+            count: fresh.stale,
+            inversions: fresh.inversions,
+            maxMs: fresh.staleForMs?.max ?? null,
+          },
+    lost: verdict.lostWrites,
+    samples: collectSamples(config, history),
   };
 }
 
-function measureDatacenters(
-  { datacenters, nodes, concurrency }: TestConfig,
-  history: History,
-): RunFigures["datacenters"] {
-  if (datacenters === undefined) return [];
-  const placeOf = ({ process }: Operation): string | null =>
-    datacenterOf(datacenters, homeOfThread(nodes, process % concurrency));
-  const latencies = new Map<string | null, number[]>();
-  for (const op of history.operations) {
-    if (op.type !== "ok" || op.completedTime === null || op.f === "dump") continue;
-    const own = latencies.get(placeOf(op)) ?? [];
-    own.push((op.completedTime - op.invokedTime) / 1e6);
-    latencies.set(placeOf(op), own);
-  }
-  const reads = registersOf(history).flatMap((register) => {
-    const { overwriter, missed } = computeReadBounds(register);
-    return register.reads.map((read, i) => ({
-      place: placeOf(read),
-      position: overwriter[i] === UNWRITTEN ? UNWRITTEN : missed[i]!,
-    }));
-  });
-  return Object.keys(datacenters.nodes).map((name) => {
-    const own = reads.filter(({ place, position }) => place === name && position !== UNWRITTEN);
-    return {
-      name,
-      operations: toLatency(sortNumbers(latencies.get(name) ?? [])),
-      reads: own.length,
-      stale: own.filter(({ position }) => position !== FRESH).length,
-    };
-  });
-}
-
-const toPercentiles = (found: Figures["latency"]): Latency | null =>
-  found && { p50: found.p50.ms, p95: found.p95.ms, p99: found.p99.ms };
-
-const toLatency = (ascending: Float64Array): Latency | null =>
-  ascending.length === 0
-    ? null
-    : { p50: quantile(ascending, 0.5), p95: quantile(ascending, 0.95), p99: quantile(ascending, 0.99) };
-
-/** Whether the run meets the assumptions of the model (`prediction.ts`): no faults, no repair, distinct values. */
-const isPredictable = ({ protocol, nemesis, workload }: TestConfig): boolean =>
-  protocol.mode === "quorum" &&
-  !protocol.readRepair &&
-  nemesis.faults.length === 0 &&
-  workload.name === "unique-register";
-
-/** A sweep of a thousand runs would otherwise store millions of samples. */
-const SAMPLES_MAX = 1000;
-
-/** Every n-th element, so that quantiles and shares stay the same. */
-function sampleEvenly<T>(all: ArrayLike<T>): T[] {
-  const step = Math.max(1, all.length / SAMPLES_MAX);
-  return Array.from({ length: Math.floor(all.length / step) }, (_, i) => all[Math.floor((i + 0.5) * step)]!);
-}
-
-/**
- * Successful operations per second, from the first operation to the time limit or the last completion if that is
- * earlier.
- */
-export function measureThroughput(history: History, timeLimitMs: number): number {
-  const operations = listMainOperations(history);
-  let from = Number.POSITIVE_INFINITY;
-  let last = 0;
-  for (const { invokedTime, completedTime } of operations) {
-    from = Math.min(from, invokedTime);
-    last = Math.max(last, completedTime ?? invokedTime);
-  }
-  const until = Math.min(from + timeLimitMs * 1e6, last);
-  const ok = operations.filter(({ type, completedTime }) => type === "ok" && (completedTime ?? last + 1) <= until);
-  return ok.length === 0 ? 0 : ok.length / ((until - from) / 1e9);
-}
+const selectFigures = (all: KindFigures): z.output<typeof kindFigures> => ({
+  ok: all.ok,
+  throughput: all.throughput,
+  latency: (all.duringFaults === null ? all : all.outsideFaults)?.latency ?? null,
+  latencyInFaults: all.duringFaults?.latency ?? null,
+  availability: (all.duringFaults ?? all).availability,
+  datacenters: all.datacenters.map(({ name, latency: own, availability }) => ({ name, latency: own, availability })),
+});

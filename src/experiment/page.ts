@@ -18,6 +18,14 @@ table.cards th.number{text-align:right}
 table.cards td.number{text-align:right}
 table.cards summary{font-size:inherit;margin:0;white-space:nowrap}
 table.cards details[open]{min-width:min(480px,75vw)}
+.because p{margin-bottom:6px}.because .more{font-size:1rem}
+.charts{display:grid;grid-template-columns:1fr 1fr;gap:0 48px}
+.charts figure{margin-top:18px;min-width:0}.charts h3{margin-bottom:6px}
+mark{background:var(--card);color:var(--ink);border:1px solid var(--muted);border-radius:4px;padding:0 6px;font-size:.75rem;white-space:nowrap}
+table.cards td{overflow-wrap:normal}
+table.cards tbody th:has(small){min-width:13em}
+table.cards a:has(.verdict){color:var(--invalid)}table.cards a .verdict{text-decoration:underline}
+@media (max-width:900px){.charts{grid-template-columns:1fr}}
 @media (max-width:620px){
 table.cards tbody th{display:block;border:0;padding:2px 0}
 table.cards td.number{text-align:left}

@@ -1,12 +1,14 @@
 /** Predicts the staleness of the settings of a sweep in quorum mode, from the latencies that the sweep measured. */
 
+import * as z from "zod";
+import type { History } from "../../checker/history/operation.js";
+import { listMainOperations } from "../../checker/run/run-record.js";
 import { quantile, sortNumbers } from "../../checker/quantile.js";
 import { wilsonInterval } from "../../checker/staleness/wilson.js";
 import type { TestConfig } from "../config/flags.js";
 import type { QuorumConfig } from "../replica/protocol/wire.js";
-import type { MeasuredRun } from "./figures.js";
 import type { SweepPlan } from "./sweep-plan.js";
-import { predictStaleShare } from "./prediction.js";
+import { findReadsAfterWrites, predictStaleShare } from "./prediction.js";
 import { type OrderStatistic, estimateRoundTrip } from "./round-trips.js";
 
 /** For reads that started after a write of their key was acknowledged, where no other write overlapped that one. */
@@ -19,18 +21,57 @@ export interface StalenessPrediction {
   readonly interval: readonly [number, number];
 }
 
+/** What a prediction needs of a run. Of many samples, only evenly spaced ones are kept. */
+export const predictionSamples = z.object({
+  /** Latencies, ms, ascending. */
+  readsMs: z.array(z.number()),
+  writesMs: z.array(z.number()),
+  afterWrites: z.array(z.object({ sinceMs: z.number(), sameNode: z.boolean(), fresh: z.boolean() })),
+});
+type Samples = z.output<typeof predictionSamples>;
+
+interface SampledRun {
+  readonly config: TestConfig;
+  readonly samples: Samples | null;
+}
+
+/** Null unless the run meets the assumptions of the model (`prediction.ts`): no faults, no repair, distinct values. */
+export function collectSamples({ protocol, nemesis, workload }: TestConfig, history: History): Samples | null {
+  const isCalm = nemesis.faults.length === 0 && workload.name === "unique-register";
+  if (protocol.mode !== "quorum" || protocol.readRepair || !isCalm) return null;
+  const latenciesOf = (f: string): number[] =>
+    sampleEvenly(
+      sortNumbers(
+        listMainOperations(history).flatMap((op) =>
+          op.f === f && op.type === "ok" && op.completedTime !== null ? (op.completedTime - op.invokedTime) / 1e6 : [],
+        ),
+      ),
+    );
+  const afterWrites = sampleEvenly(findReadsAfterWrites(history));
+  return { readsMs: latenciesOf("read"), writesMs: latenciesOf("write"), afterWrites };
+}
+
+/** A sweep of a thousand runs would otherwise store millions of samples. */
+const SAMPLES_MAX = 1000;
+
+/** Every n-th element, so that quantiles and shares stay the same. */
+function sampleEvenly<T>(all: ArrayLike<T>): T[] {
+  const step = Math.max(1, all.length / SAMPLES_MAX);
+  return Array.from({ length: Math.floor(all.length / step) }, (_, i) => all[Math.floor((i + 0.5) * step)]!);
+}
+
 /** With fewer reads, the measured share says little. */
 const READS_MIN = 200;
 
 interface PredictableRun {
   readonly protocol: QuorumConfig;
   readonly nodes: number;
-  readonly samples: NonNullable<MeasuredRun["samples"]>;
+  readonly samples: Samples;
   /** Everything that affects latency, except for quorums. */
   readonly cluster: string;
 }
 
-const toPredictable = ({ samples, config }: MeasuredRun): readonly PredictableRun[] => {
+const toPredictable = ({ samples, config }: SampledRun): readonly PredictableRun[] => {
   const { protocol, nodes } = config;
   if (samples === null || protocol.mode !== "quorum") return [];
   return [{ samples, protocol, nodes: nodes.length, cluster: describeCluster(config, protocol) }];
@@ -44,7 +85,7 @@ const describeCluster = (
 /** `runs[n]`: of setting n. The result is null for settings that cannot be predicted. */
 export function predictSweep(
   plan: SweepPlan,
-  runs: readonly (readonly MeasuredRun[])[],
+  runs: readonly (readonly SampledRun[])[],
 ): readonly (StalenessPrediction | null)[] {
   const predictable = runs.map((each) => each.flatMap(toPredictable));
   return predictable.map((own) => {

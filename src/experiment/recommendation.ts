@@ -1,100 +1,184 @@
 /**
- * Recommends a setting in words. Pure.
+ * Answers "which setting should I use?", once for all faults of a sweep. Pure.
  *
- * Settings without stale reads and lost writes come first, then those that are about as available as the best of them,
- * and of these the fastest.
+ * Settings that guarantee what is expected come first, then those that are about as available as the best of them, and of
+ * these the fastest. A setting in which nothing was seen is named only if none is guaranteed, and is never called safe.
  */
 
-import { formatDuration, formatList, formatPercent } from "../report/chart/format.js";
-import { isDistinct } from "./measure.js";
-import { formatSettingName } from "./settings.js";
+import { formatList, formatPercent } from "../../checker/base/text.js";
+import { formatLatency } from "../../checker/run/performance-text.js";
+import { LOST, type Property, STALE } from "./properties.js";
 import type { SettingSummary, SweepSummary } from "./summary.js";
 
 export interface Recommendation {
-  /** The value of --nemesis: "none", or faults joined by commas. */
-  readonly faults: string;
-  /** Index of the setting; null: none can be recommended. */
+  /** Index of the setting that is guaranteed to do what is expected; null: there is none. */
   readonly setting: number | null;
-  /** One sentence each. */
+  /** If there is none: the best one that showed no violation. */
+  readonly unproven: number | null;
+  /** The best of the settings that were clearly more available; null: none was. */
+  readonly alternative: number | null;
+  readonly title: string;
   readonly sentences: readonly string[];
-  /** Whether more runs could change the answer. */
-  readonly isOpen: boolean;
-}
-
-/** A smaller difference in availability does not justify a higher latency. */
-const AVAILABILITY_MARGIN = 0.01;
-
-interface Candidate extends SettingSummary {
-  readonly index: number;
-  readonly name: string;
-  readonly stale: NonNullable<SettingSummary["stale"]>;
-  readonly operations: NonNullable<SettingSummary["operations"]>;
 }
 
 /** The content of `sweep.json`. */
 export interface SweepReport extends SweepSummary {
-  /** One for each value of --nemesis under which several settings were compared. */
-  readonly recommendations: readonly Recommendation[];
+  readonly recommendation: Recommendation;
 }
 
-export function recommendSettings({ settings, plan: { fixed } }: SweepSummary): readonly Recommendation[] {
-  const faultsOf = ({ setting }: SettingSummary): string => setting["nemesis"] ?? fixed["nemesis"] ?? "none";
-  const all = settings.flatMap((one, index): readonly (Candidate & { readonly faults: string })[] => {
-    const { stale, operations } = one;
-    if (stale === null || operations === null) return [];
-    return [{ ...one, stale, operations, index, name: formatSettingName(one.setting), faults: faultsOf(one) }];
-  });
-  const groups = [...new Set(all.map(({ faults }) => faults))];
-  return groups.flatMap((faults) => {
-    const candidates = all.filter((one) => one.faults === faults);
-    return candidates.length < 2 ? [] : [recommendUnder(faults, candidates)];
-  });
-}
+/** Smaller differences of availability, and smaller ratios of latency, are chance. */
+const AVAILABILITY_MARGIN = 0.02;
+const SLOWER = 1.1;
 
-const p99 = ({ operations }: Candidate): number => operations.p99.mean;
-const availabilityOf = ({ availability }: Candidate): number => availability?.mean ?? 0;
-const fastestOf = (candidates: readonly Candidate[]): Candidate | undefined =>
-  candidates.toSorted((a, b) => p99(a) - p99(b))[0];
-
-function recommendUnder(faults: string, candidates: readonly Candidate[]): Recommendation {
-  const when = faults === "none" ? "when nothing fails" : `under ${formatList(faults.split(","))}`;
-  const safe = candidates.filter(({ stale, lostWrites }) => stale.mean === 0 && (lostWrites ?? 0) === 0);
-  const [freshest] = candidates.toSorted((a, b) => a.stale.mean - b.stale.mean);
-  if (safe.length === 0 || freshest === undefined) {
-    const least =
-      freshest === undefined ? "" : ` ${freshest.name} has the fewest: ${formatPercent(freshest.stale.mean)}.`;
-    const why = candidates.every(({ stale }) => stale.mean > 0) ? "stale reads" : "stale reads or lost writes";
-    return { faults, setting: null, sentences: [`Every setting has ${why} ${when}.${least}`], isOpen: false };
+export function recommendSetting({ settings, faults, finished, planned }: SweepSummary): Recommendation {
+  const working = settings.filter(({ works }) => works);
+  const intact = working.filter((one) => count(one, "violated") + count(one, "not measured") === 0);
+  const chosen = chooseBest(keepLeast(intact, (one) => count(one, "not seen")));
+  const goal = describeGoal(settings[0]);
+  const notes = [
+    ...(finished < planned ? [`Only ${finished} of ${planned} runs have a result.`] : []),
+    ...(faults.length === 0
+      ? [
+          "No fault was injected, so availability and lost writes were not put to the test: add --nemesis partition,kill.",
+        ]
+      : []),
+  ];
+  if (chosen === undefined) {
+    const least = chooseBest(
+      keepLeast(
+        keepLeast(working, (one) => count(one, "violated")),
+        sumAmounts,
+      ),
+    );
+    const isViolated = working.length > 0 && working.every((one) => count(one, "violated") > 0);
+    const [problem] = settings.flatMap(({ problems }) => problems);
+    return {
+      setting: null,
+      unproven: null,
+      alternative: null,
+      title: isViolated ? `No setting gives ${goal}` : "No recommendation",
+      sentences: [
+        least === undefined
+          ? `No setting completed its runs with successful reads and writes and without a crash${problem === undefined ? "." : `: ${problem}`}`
+          : `${nameOf(least)} comes closest: ${describeRisks(least)}.`,
+        ...notes,
+      ],
+    };
   }
-  const best = Math.max(...safe.map(availabilityOf));
-  const available = safe.filter((one) => availabilityOf(one) >= best - AVAILABILITY_MARGIN);
-  const chosen = fastestOf(available);
-  if (chosen === undefined) throw new Error("no setting is as available as the best one");
-  // With a single run of each setting, nothing is known about the differences.
-  const equal = available.filter((one) => one !== chosen && !isDistinct(one.operations.p99, chosen.operations.p99));
-  const sentences = [
-    `${chosen.name} is the fastest of the most available settings without stale reads ${when}: p99 ${formatDuration(p99(chosen))}, ${formatPercent(availabilityOf(chosen))} available.`,
-    ...(equal.length === 0
-      ? []
-      : [
-          `${formatList(equal.map(({ name }) => name))} ${equal.length === 1 ? "is" : "are"} as fast, within the precision of these runs.`,
-        ]),
-    ...describeFasterSetting(chosen, candidates),
-  ];
-  return { faults, setting: chosen.index, sentences, isOpen: equal.length > 0 };
+  const isGuaranteed = count(chosen, "not seen") === 0;
+  const others = working.filter((one) => availabilityOf(one) > availabilityOf(chosen) + AVAILABILITY_MARGIN);
+  const mostAvailable = keepMostAvailable(others);
+  const alternative = chooseBest(
+    keepLeast(
+      keepLeast(mostAvailable, (one) => count(one, "violated") + sumAmounts(one)),
+      (one) => count(one, "not seen"),
+    ),
+  );
+  const index = settings.indexOf(chosen);
+  return {
+    setting: isGuaranteed ? index : null,
+    unproven: isGuaranteed ? null : index,
+    alternative: alternative === undefined ? null : settings.indexOf(alternative),
+    title: isGuaranteed ? `Use ${chosen.name}` : `No setting guarantees ${goal}`,
+    sentences: [
+      isGuaranteed
+        ? describeGuarantees(chosen)
+        : `${nameOf(chosen)} is the best setting without a violation in these runs, which does not make it safe: ${describeRisks(chosen)}.`,
+      ...chosen.problems.slice(0, 1).map((problem) => `One of its runs is inconclusive: ${problem}`),
+      describeCost(chosen, working, faults),
+      ...(faults.length === 0 || settings.length < 2
+        ? []
+        : alternative === undefined
+          ? ["No setting was clearly more available."]
+          : [
+              `If availability matters more, take ${nameOf(alternative)}: ${describeAvailability(alternative)}, but ${describeRisks(alternative)}.`,
+            ]),
+      ...notes,
+    ],
+  };
 }
 
-/** Compares the latency with that of the fastest setting with stale reads. */
-function describeFasterSetting(chosen: Candidate, candidates: readonly Candidate[]): readonly string[] {
-  const faster = fastestOf(candidates.filter(({ stale }) => stale.mean > 0));
-  if (faster === undefined) return ["No setting returned a stale read."];
-  const { name, stale, stalestMs } = faster;
-  const age = stalestMs === null ? "" : ` of up to ${formatDuration(stalestMs)}`;
-  const cost = `${formatPercent(stale.mean)} stale reads${age}`;
-  const ratio = p99(chosen) / p99(faster);
-  return [
-    ratio >= 1.05
-      ? `${name} is ${ratio.toFixed(1)} times faster, with ${cost}.`
-      : `Settings with stale reads are not faster: ${name} has ${cost}.`,
+const expectedOf = ({ properties }: SettingSummary): readonly Property[] => properties.filter((one) => one.isExpected);
+
+const count = (setting: SettingSummary, state: Property["state"]): number =>
+  expectedOf(setting).filter((one) => one.state === state).length;
+
+/** A lost write weighs as much as all reads being stale. */
+const sumAmounts = (setting: SettingSummary): number =>
+  expectedOf(setting).reduce((sum, { amount }) => sum + (amount ?? 0), 0);
+
+/** An application needs both reads and writes, and an unused kind is not missed. */
+const availabilityOf = ({ read, write }: SettingSummary): number =>
+  ((read.availability ?? write.availability ?? 0) + (write.availability ?? 0)) / 2;
+
+/** The time for a read and a write. */
+const latencyOf = ({ read, write }: SettingSummary): number =>
+  (read.latency?.p50.ms ?? 0) + (write.latency?.p50.ms ?? Number.POSITIVE_INFINITY);
+
+function keepLeast(
+  settings: readonly SettingSummary[],
+  measure: (setting: SettingSummary) => number,
+  margin = 0,
+): readonly SettingSummary[] {
+  const least = Math.min(...settings.map(measure));
+  return settings.filter((one) => measure(one) <= least + margin);
+}
+
+const keepMostAvailable = (settings: readonly SettingSummary[]): readonly SettingSummary[] =>
+  keepLeast(settings, (one) => -availabilityOf(one), AVAILABILITY_MARGIN);
+
+const chooseBest = (settings: readonly SettingSummary[]): SettingSummary | undefined =>
+  keepLeast(keepMostAvailable(settings), latencyOf)[0];
+
+const nameOf = ({ name, meaning }: SettingSummary): string => (meaning === "" ? name : `${name} (${meaning})`);
+
+const describeWish = ({ name }: Property): string =>
+  name === STALE ? "fresh reads" : name === LOST ? "durable writes" : name;
+
+const describeGoal = (setting: SettingSummary | undefined): string =>
+  formatList((setting === undefined ? [] : expectedOf(setting)).map(describeWish)) || "anything";
+
+function describeGuarantees(setting: SettingSummary): string {
+  const guaranteed = expectedOf(setting).filter(({ state }) => state === "guaranteed");
+  const met = expectedOf(setting).filter(({ state }) => state === "met");
+  const parts = [...new Set(guaranteed.map(({ detail }) => detail))].map(
+    (reason) => `${formatList(guaranteed.filter(({ detail }) => detail === reason).map(describeWish))} (${reason})`,
+  );
+  const claims = [
+    ...(parts.length === 0 ? [] : [`guarantees ${formatList(parts)}`]),
+    ...(met.length === 0 ? [] : [`met ${formatList(met.map(describeWish))} in every run`]),
   ];
+  return `${nameOf(setting)} ${claims.join(", and ")}.`;
+}
+
+/** What is expected and not guaranteed. */
+function describeRisks(setting: SettingSummary): string {
+  const risks = expectedOf(setting).flatMap(({ name, state, text }) => {
+    if (state === "guaranteed" || state === "met") return [];
+    if (state === "not measured") return `${name} could not be measured`;
+    const isCount = name === STALE || name === LOST;
+    if (state === "not seen") return `${isCount ? name : `violations of ${name}`} are not ruled out (${text})`;
+    return name === STALE ? `${text} were stale` : name === LOST ? `it lost ${text}` : `${name} was violated ${text}`;
+  });
+  return formatList(risks) || "it is slower";
+}
+
+function describeAvailability({ read, write }: SettingSummary): string {
+  const [writes, reads] = [write, read].map(({ availability }) =>
+    availability === null ? null : formatPercent(availability),
+  );
+  if (writes === reads) return `reads and writes were available ${writes ?? "an unknown share"} of the time`;
+  return `writes were available ${writes ?? "an unknown share"} of the time${reads === null ? "" : ` and reads ${reads}`}`;
+}
+
+function describeCost(chosen: SettingSummary, all: readonly SettingSummary[], faults: readonly string[]): string {
+  const [fastest = chosen] = keepLeast(all, latencyOf);
+  const times = (["write", "read"] as const).flatMap((kind) => {
+    const [own, other] = [chosen[kind].latency?.p50, fastest[kind].latency?.p50];
+    if (own === undefined) return [];
+    const isSlower = other !== undefined && !other.isLowerBound && own.ms > other.ms * SLOWER;
+    return `a ${kind} takes ${formatLatency(own)}${isSlower ? ` (${formatLatency(other)} with ${fastest.name})` : ""}`;
+  });
+  const during = faults.length === 0 ? "" : ` During ${formatList(faults, "or")}, ${describeAvailability(chosen)}.`;
+  return `${times.length === 0 ? "Its latency was not measured." : `Its cost: in the median, ${formatList(times)}.`}${during}`;
 }

@@ -5,11 +5,12 @@ import { UsageError } from "../core/usage-error.js";
 import { resolveFaultSchedule } from "../spec/faults.js";
 import type { EvaluationResult } from "./evaluations.js";
 import { type RunRequest, withRunner } from "./runner.js";
-import { selectDatabase, toArguments } from "./settings.js";
+import { selectDatabase } from "./settings.js";
 import {
   appendFinished,
   type FinishedTask,
   parseTaskSetting,
+  runArguments,
   SWEEP_FILES,
   type SweepPlan,
   type SweepTask,
@@ -19,6 +20,8 @@ export interface RunSweepOptions {
   readonly dir: string;
   readonly plan: SweepPlan;
   readonly tasks: readonly SweepTask[];
+  /** Whether simulated runs get a folder with a report too. Default: false. */
+  readonly withReports?: boolean;
   /** Number of runs in parallel. */
   readonly jobs: number;
   /** If aborted, runs in progress are stopped and not recorded. */
@@ -27,14 +30,17 @@ export interface RunSweepOptions {
 }
 
 /** Resolves when all runs have finished or the signal was aborted. No process is left then. */
-export function runSweep({ dir, plan, tasks, jobs, signal, onEnd }: RunSweepOptions): Promise<void> {
+export function runSweep(options: RunSweepOptions): Promise<void> {
+  const { dir, tasks, jobs, signal, onEnd } = options;
   const queue = [...tasks];
   return withRunner({ label: dir, jobs, signal }, async (run) => {
     const takeTasks = async (): Promise<void> => {
       for (let task = queue.shift(); task !== undefined; task = queue.shift()) {
         const began = performance.now();
-        const ended = await run(toRequest(dir, plan, task), "figures");
+        const ended = await run(toRequest(options, task), "figures");
         if (ended === null) return;
+        // The run has a result already, which a failed repetition must not replace.
+        if (options.withReports === true && ended.result === null) continue;
         const done = {
           ...task,
           tookMs: Math.round(performance.now() - began),
@@ -50,15 +56,11 @@ export function runSweep({ dir, plan, tasks, jobs, signal, onEnd }: RunSweepOpti
   });
 }
 
-/** Arguments of `kvtest run` for one run of the plan. */
-export const runArguments = ({ fixed, settings, seed }: SweepPlan, { setting, repeat }: SweepTask): readonly string[] =>
-  toArguments({ ...fixed, ...settings[setting], seed: String((seed + repeat) % 2 ** 32) });
-
-function toRequest(dir: string, plan: SweepPlan, task: SweepTask): RunRequest {
+function toRequest({ dir, plan, withReports = false }: RunSweepOptions, task: SweepTask): RunRequest {
   const { simulate, db = "reference", faults = null, allowVacuous } = { ...plan.fixed, ...plan.settings[task.setting] };
   // A file may export code, which cannot be sent to the workers that simulate.
   // Recording messages would distort the latencies that a sweep measures.
-  if (simulate === undefined || db !== "reference")
+  if (simulate === undefined || db !== "reference" || withReports)
     return {
       args: [
         "run",

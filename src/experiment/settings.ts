@@ -19,12 +19,15 @@ export type Setting = { readonly [flag: string]: string };
 /** Flags that can be given several times. A setting contains all values of such a flag, separated by spaces. */
 const REPEATABLE: readonly string[] = ["set", "faultParam"];
 
+/** Each begins with its name, so a value may have spaces. */
+const splitRepeated = (values: string): readonly string[] => values.split(/ (?=[\w.-]+=)/);
+
 /** The setting as arguments of `kvtest run`. */
 export const toArguments = (setting: Setting): readonly string[] =>
   Object.entries(setting).flatMap(([flag, value]) => {
     const name = `--${toKebabCase(flag)}`;
     if (value === "") return [name];
-    return REPEATABLE.includes(flag) ? value.split(" ").flatMap((one) => [name, one]) : toWords(flag, value);
+    return REPEATABLE.includes(flag) ? splitRepeated(value).flatMap((one) => [name, one]) : toWords(flag, value);
   });
 
 /** Without `--db`, a `kvtest run` would test the database of a suite in its directory. */
@@ -35,11 +38,13 @@ export const selectDatabase = (args: readonly string[]): readonly string[] =>
 export const toFlags = (setting: Setting): { readonly [flag: string]: string | boolean | readonly string[] } =>
   Object.fromEntries(
     Object.entries(setting).map(([flag, value]) => {
-      if (value !== "") return [flag, REPEATABLE.includes(flag) ? value.split(" ") : value];
+      if (value !== "") return [flag, REPEATABLE.includes(flag) ? splitRepeated(value) : value];
       const [, first = "", rest = ""] = /^no([A-Z])(.*)$/.exec(flag) ?? [];
       return first === "" ? [flag, true] : [first.toLowerCase() + rest, false];
     }),
   );
+
+const RANGE = /^(\d+)\.\.(\d+)(?:\/(\d+))?$/;
 
 /** Upper limit, so that a typing error does not start a sweep that takes a week. */
 export const SETTINGS_MAX = 10_000;
@@ -57,7 +62,7 @@ export function parseValues(text: string, isRange: boolean): readonly string[] |
   if (values.some((value) => value === "")) return { problem: `empty value in "${text}"` };
   const all: string[] = [];
   for (const value of values) {
-    const match = isRange ? null : /^(\d+)\.\.(\d+)(?:\/(\d+))?$/.exec(value);
+    const match = isRange ? null : RANGE.exec(value);
     if (match === null) {
       if (!isRange && value.includes(".."))
         return { problem: `invalid range: "${value}" (expected whole numbers, such as 1..5)` };
@@ -76,22 +81,39 @@ export function parseValues(text: string, isRange: boolean): readonly string[] |
 
 /**
  * All combinations of the values of a flag that is given several times: `["wait=0,1", "reads=any"]` becomes
- * `["wait=0 reads=any", "wait=1 reads=any"]`. `+` stands for a comma, as in `parseValues`.
+ * `["wait=0 reads=any", "wait=1 reads=any"]`. `+` stands for a comma, as in `parseValues`. With `hasRanges`, whole numbers
+ * such as `1..5` are expanded as there; other values with dots, such as paths, stay.
  */
-export function combineRepeated(texts: readonly string[]): readonly string[] {
+export function combineRepeated(
+  texts: readonly string[],
+  hasRanges: boolean,
+): readonly string[] | { readonly problem: string } {
+  let combined: readonly string[] = [""];
   // "a=1,b=2" has two names.
-  return texts
-    .flatMap((text) => text.split(/,(?=[^,=]+=)/))
-    .reduce<readonly string[]>(
-      (combined, text) => {
-        const [name = "", values = ""] = text.split("=", 2);
-        return combined.flatMap((before) =>
-          values.split(",").map((value) => `${before} ${name}=${value.replaceAll("+", ",")}`.trim()),
-        );
-      },
-      [""],
-    );
+  for (const text of texts.flatMap((one) => one.split(/,(?=[^,=]+=)/))) {
+    const [, name = text, list = ""] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
+    const values = new Set<string>();
+    for (const part of list.split(",")) {
+      const expanded = hasRanges && RANGE.test(part) ? parseValues(part, false) : [part.replaceAll("+", ",")];
+      if ("problem" in expanded) return expanded;
+      for (const value of expanded) values.add(value);
+    }
+    if (combined.length * values.size > SETTINGS_MAX) return { problem: `more than ${SETTINGS_MAX} settings` };
+    combined = combined.flatMap((before) => [...values].map((value) => `${before} ${name}=${value}`.trim()));
+  }
+  return combined;
 }
+
+/** With a field `set NAME` for each setting of the database, instead of one field for all of them. */
+export const splitSettings = ({ set, ...options }: Setting): Setting => ({
+  ...options,
+  ...Object.fromEntries(
+    (set === undefined ? [] : splitRepeated(set)).map((text) => [
+      `set ${text.split("=")[0]}`,
+      text.replace(/^[^=]*=/, ""),
+    ]),
+  ),
+});
 
 /** Every combination of values; the first flag varies slowest. Without axes: one empty setting. */
 export function combineSettings(axes: readonly SweepAxis[]): readonly Setting[] {
@@ -111,29 +133,28 @@ export const formatSetting = (setting: Setting): string =>
 /** The usual symbols for quorums and replicas. */
 const SYMBOLS: { readonly [flag: string]: string } = { readQuorum: "R", writeQuorum: "W", replicas: "N" };
 
-const withoutFaults = (setting: Setting): Setting =>
-  Object.fromEntries(Object.entries(setting).filter(([flag]) => flag !== "nemesis"));
-
 /** Flags whose values say what they are. */
-const SELF_EXPLANATORY: readonly string[] = ["mode", "consistencyLevel", "set"];
+const SELF_EXPLANATORY: readonly string[] = [
+  "mode",
+  "consistencyLevel",
+  "set",
+  "db",
+  "dbImage",
+  "workload",
+  "isolation",
+];
 
-/** `R=1 W=2 partition`, for charts. */
+/** `R=1 W=2 partition`: the read quorum comes first, as in R + W > N, and the faults last. */
 export const formatSettingShort = (setting: Setting): string =>
-  listParts(setting, (flag, value) => {
-    if (flag === "nemesis") return value === "none" ? "no faults" : value.replaceAll(",", "+");
-    return value === "" ? toKebabCase(flag) : value;
-  }).join(" ") || "as given";
-
-/** `R=1, W=2`, for sentences. Without faults. */
-export const formatSettingName = (setting: Setting): string =>
-  listParts(withoutFaults(setting), (flag, value) =>
-    SELF_EXPLANATORY.includes(flag) ? value : `${toKebabCase(flag)} ${value}`.trim(),
-  ).join(", ") || "this setting";
-
-/** The read quorum comes first, as in R + W > N, and the faults last. */
-const listParts = (setting: Setting, format: (flag: string, value: string) => string): readonly string[] =>
   Object.entries(setting)
     .toSorted(([a], [b]) => rankOf(a) - rankOf(b))
-    .map(([flag, value]) => (SYMBOLS[flag] === undefined ? format(flag, value) : `${SYMBOLS[flag]}=${value}`));
+    .map(([flag, value]) => {
+      if (flag === "nemesis") return value === "none" ? "no faults" : value.replaceAll(",", "+");
+      if (SELF_EXPLANATORY.includes(flag)) return value;
+      const name = SYMBOLS[flag] ?? (flag.startsWith("set ") ? flag.slice(4) : toKebabCase(flag));
+      return `${name}=${value}`;
+    })
+    .join(" ") || "this setting";
 
-const rankOf = (flag: string): number => (flag === "readQuorum" ? 0 : flag === "nemesis" ? 2 : 1);
+const rankOf = (flag: string): number =>
+  flag === "readQuorum" ? 0 : flag === "nemesis" ? 3 : flag === "writeQuorum" ? 1 : 2;

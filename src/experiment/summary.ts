@@ -1,164 +1,222 @@
-/** Summarizes the runs of a sweep per setting, for `sweep.json`, the page and the terminal. */
+/**
+ * Summarizes the runs of a sweep, for `sweep.json`, the page and the terminal. A database is configured before the faults
+ * are known, so runs that differ only in their faults belong to one setting.
+ */
 
-import { quantile, sortNumbers } from "../../checker/quantile.js";
+import { addTo } from "../../checker/base/lists.js";
+import { toKebabCase } from "../../checker/base/text.js";
+import type { Latency, LatencyValue, OperationKind } from "../../checker/run/performance-details.js";
 import { type Validity, worstValidity } from "../../checker/verdict.js";
-import { wilsonInterval } from "../../checker/staleness/wilson.js";
-import type { Latency, MeasuredRun } from "./figures.js";
-import { type Measure, measure } from "./measure.js";
+import type { Guarantees } from "../config/guarantees.js";
+import { NEMESIS_OPTIONS } from "../config/nemesis-flags.js";
+import type { MeasuredRun } from "./figures.js";
+import { predictSweep, type StalenessPrediction } from "./predict-all.js";
+import { judgeProperties, type Property } from "./properties.js";
+import { formatSettingShort, type Setting, splitSettings } from "./settings.js";
 import type { SweepPlan } from "./sweep-plan.js";
-import { type StalenessPrediction, predictSweep } from "./predict-all.js";
-import type { FoundViolation } from "./run-outcome.js";
-import { formatSetting, type Setting, formatSettingShort } from "./settings.js";
 
-interface VerdictCounts {
-  readonly valid: number;
-  readonly invalid: number;
-  readonly unknown: number;
+/** Means over the runs. */
+export interface MeanLatency {
+  readonly p50: LatencyValue;
+  readonly p99: LatencyValue;
+  /** Of all runs together. */
+  readonly samples: number;
 }
 
-/** Means over the runs, ms. */
-export type MeanLatency = { readonly [name in keyof Latency]: Measure };
+/** Of reads or of writes. Null always means "not measured". */
+export interface KindSummary {
+  readonly ok: number;
+  readonly throughput: number | null;
+  /** Without faults: from the runs that had none, or else from the time between faults. */
+  readonly latency: MeanLatency | null;
+  readonly latencyInFaults: MeanLatency | null;
+  /** The share of the time in which a client was served, during faults if there were any. */
+  readonly availability: number | null;
+}
 
-export interface SettingSummary {
+type ByKind<T> = { readonly [kind in OperationKind]: T };
+
+export interface SettingSummary extends ByKind<KindSummary> {
+  /** Only what differs between the settings. */
   readonly setting: Setting;
-  readonly label: string;
-  /** Short label for charts. */
-  readonly short: string;
-  /** Number of runs with a result. */
+  /** Such as `R=2 W=2`. */
+  readonly name: string;
+  /** What its quorums count, such as `2 followers and the leader`; empty if that is unknown. */
+  readonly meaning: string;
+  /** Number of runs with a result, and of planned ones. */
   readonly runs: number;
-  /** The verdicts of the runs. */
-  readonly verdicts: VerdictCounts;
-  readonly linearizable: VerdictCounts;
-  /** The violation of each claim that is easiest to understand, with a run that shows it. */
-  readonly violations: readonly SettingViolation[];
-  /** Latencies of successful operations; null: there were none. */
-  readonly operations: MeanLatency | null;
-  readonly read: MeanLatency | null;
-  readonly write: MeanLatency | null;
-  readonly throughput: Measure | null;
-  /** Share of operations that were answered, while faults were active if there were any. */
-  readonly availability: Measure | null;
-  /** Share of reads that are proven stale; null: no read could be checked. */
-  readonly stale: Measure | null;
-  /** How long the value of the stalest read had been overwritten, ms; null: no read was stale. */
-  readonly stalestMs: number | null;
-  readonly converge: { readonly agreedIn: number; readonly of: number; readonly medianMs: number | null };
-  /** Over all runs; null: no replica reported its state. */
-  readonly lostWrites: number | null;
-  /** Of the clients in each data centre; empty if there is only one. */
-  readonly datacenters: readonly {
-    readonly name: string;
-    readonly operations: MeanLatency | null;
-    readonly stale: Measure | null;
-  }[];
+  readonly planned: number;
+  readonly properties: readonly Property[];
+  /** Why a run is no evidence, each reason once. */
+  readonly problems: readonly string[];
+  /** Whether all its runs have ended with successful reads and writes, and without a crash. */
+  readonly works: boolean;
+  /** For each choice of faults, if there are several. */
+  readonly byFaults: readonly (ByKind<KindSummary> & { readonly name: string })[];
+  /** For the clients in each data centre, if there are several. */
+  readonly datacenters: readonly (ByKind<Pick<KindSummary, "latency" | "availability">> & { readonly name: string })[];
   /** null: the runs do not meet the assumptions of the prediction. */
   readonly pbs: StalenessPrediction | null;
-  /** Folders of real runs within `runs/`. */
+  /** Folders of its runs within `runs/`. */
   readonly folders: readonly string[];
 }
 
-export interface SettingViolation extends FoundViolation {
-  /** Number of runs with a violation of this claim. */
-  readonly runs: number;
-  readonly seed: number;
-  readonly dir: string | null;
+/** An option or a setting of the database that has several values. */
+export interface Dimension {
+  /** As in `SettingSummary.setting`. */
+  readonly key: string;
+  /** With its meaning, if that is known. */
+  readonly title: string;
 }
 
 export interface SweepSummary {
-  readonly format: 2;
+  readonly format: 3;
   readonly plan: SweepPlan;
+  readonly database: string;
   /** The worst verdict of the runs. A run that is missing counts as unknown. */
   readonly status: Validity;
   /** Number of planned and of finished runs. */
   readonly planned: number;
   readonly finished: number;
+  /** The kinds of faults that were injected. */
+  readonly faults: readonly string[];
+  readonly dimensions: readonly Dimension[];
   readonly settings: readonly SettingSummary[];
 }
 
-/** `runs[n]`: of setting n. */
-export function summarizeSweep(plan: SweepPlan, runs: readonly (readonly MeasuredRun[])[]): SweepSummary {
-  const predicted = predictSweep(plan, runs);
-  const settings = plan.settings.map((setting, n) => summarizeSetting(setting, runs[n] ?? [], predicted[n] ?? null));
-  const isComplete = settings.every((one) => one.runs >= plan.repeat);
-  return {
-    format: 2,
+/** What is known about a setting of the plan before it runs. */
+export interface Described {
+  readonly database: string;
+  readonly guarantees: Guarantees;
+}
+
+/** `described`: for each setting of the plan. */
+export function summarizeSweep(
+  plan: SweepPlan,
+  described: readonly Described[],
+  runs: readonly MeasuredRun[],
+): SweepSummary {
+  const all = plan.settings.map(splitSettings);
+  const varying = [...new Set(all.flatMap(Object.keys))].filter((key) => new Set(all.map((one) => one[key])).size > 1);
+  const keys = varying.filter((key) => !(key in NEMESIS_OPTIONS));
+  const select = (index: number, some: readonly string[]): Setting =>
+    Object.fromEntries(some.map((key) => [key, all[index]?.[key] ?? ""]));
+  const groups = [...groupBy(all.keys(), (index) => JSON.stringify(select(index, keys))).values()];
+  const bySetting = groupBy(runs, ({ setting }) => setting);
+  const runsOf = (indexes: readonly number[]): readonly MeasuredRun[] =>
+    indexes.flatMap((index) => bySetting.get(index) ?? []);
+  const properties = judgeProperties(
     plan,
-    status: worstValidity([...runs.flat(), ...(isComplete ? [] : [{ status: "unknown" as const }])]),
-    planned: plan.settings.length * plan.repeat,
-    finished: settings.reduce((sum, one) => sum + one.runs, 0),
+    groups.map((group) => ({ runs: runsOf(group), guarantees: group.map((index) => described[index]!.guarantees) })),
+  );
+  const predicted = predictSweep(plan, groups.map(runsOf));
+  const faultKeys = varying.filter((key) => key in NEMESIS_OPTIONS);
+  const settings = groups.map((group, i): SettingSummary => {
+    const [own, setting] = [runsOf(group), select(group[0]!, keys)];
+    const { meanings = {} } = described[group[0]!]!.guarantees;
+    const planned = group.length * plan.repeat;
+    const [read, write] = [summarizeKind(own, "read"), summarizeKind(own, "write")];
+    return {
+      setting,
+      name: formatSettingShort(setting),
+      meaning: Object.entries(meanings)
+        .flatMap(([key, { value }]) => (keys.includes(key) ? (value ?? []) : []))
+        .join(", "),
+      runs: own.length,
+      planned,
+      read,
+      write,
+      properties: properties[i]!,
+      problems: [...new Set(own.flatMap(({ problem }) => problem?.because ?? []))],
+      works:
+        own.length >= planned &&
+        write.ok > 0 &&
+        (read.ok > 0 || own.every((run) => run.read === null)) &&
+        own.every(({ problem }) => problem?.isFailure !== true),
+      byFaults: (group.length < 2 ? [] : group).map((index) => ({
+        name: formatSettingShort(select(index, faultKeys)),
+        read: summarizeKind(runsOf([index]), "read"),
+        write: summarizeKind(runsOf([index]), "write"),
+      })),
+      datacenters: summarizeDatacenters(own),
+      pbs: predicted[i] ?? null,
+      folders: own.flatMap(({ dir }) => dir ?? []),
+    };
+  });
+  const planned = plan.settings.length * plan.repeat;
+  return {
+    format: 3,
+    plan,
+    database: [...new Set(described.map(({ database }) => database))].join(", "),
+    status: worstValidity([...runs, ...(runs.length < planned ? [{ status: "unknown" as const }] : [])]),
+    planned,
+    finished: runs.length,
+    faults: [
+      ...new Set(
+        runs.flatMap(({ faults, config: { nemesis } }) =>
+          faults === 0 ? [] : nemesis.faults.length === 0 ? "faults" : nemesis.faults,
+        ),
+      ),
+    ],
+    dimensions: keys.map((key) => {
+      const units = new Set(described.map(({ guarantees }) => guarantees.meanings?.[key]?.unit));
+      const [unit] = units.size === 1 ? units : [];
+      const name = key.startsWith("set ") ? key.slice(4) : toKebabCase(key);
+      return { key, title: unit === undefined ? name : unit.includes("(") ? `${name}: ${unit}` : `${name} (${unit})` };
+    }),
     settings,
   };
 }
 
-function summarizeSetting(
-  setting: Setting,
-  runs: readonly MeasuredRun[],
-  pbs: StalenessPrediction | null,
-): SettingSummary {
-  const withStates = runs.filter(({ agreed }) => agreed !== null);
-  const agreeMs = present(withStates.map(({ convergeMs }) => convergeMs));
-  const stalest = present(runs.map(({ stalestMs }) => stalestMs));
-  const lost = present(runs.map(({ lostWrites }) => lostWrites));
+function summarizeKind(runs: readonly MeasuredRun[], kind: OperationKind): KindSummary {
+  const figuresOf = (some: readonly MeasuredRun[]) => some.flatMap((run) => run[kind] ?? []);
+  const calm = runs.filter(({ faults }) => faults === 0);
+  const usual = figuresOf(calm.length > 0 ? calm : runs);
+  const troubled = figuresOf(calm.length < runs.length ? runs.filter(({ faults }) => faults > 0) : runs);
   return {
-    setting,
-    label: formatSetting(setting),
-    short: formatSettingShort(setting),
-    runs: runs.length,
-    verdicts: countVerdicts(runs.map(({ status }) => status)),
-    linearizable: countVerdicts(present(runs.map(({ linearizable }) => linearizable))),
-    violations: chooseViolations(runs),
-    operations: meanLatency(runs.map(({ operations }) => operations)),
-    read: meanLatency(runs.map(({ read }) => read)),
-    write: meanLatency(runs.map(({ write }) => write)),
-    throughput: measure(runs.map(({ throughput }) => throughput)),
-    availability: measure(runs.map(({ availability }) => availability)),
-    stale: measureStaleness(runs),
-    stalestMs: stalest.length === 0 ? null : Math.max(...stalest),
-    converge: {
-      agreedIn: withStates.filter(({ agreed }) => agreed === true).length,
-      of: withStates.length,
-      medianMs: agreeMs.length === 0 ? null : quantile(sortNumbers(agreeMs), 0.5),
-    },
-    lostWrites: lost.length === 0 ? null : sum(lost),
-    datacenters: (runs[0]?.datacenters ?? []).map(({ name }) => {
-      const own = runs.flatMap((run) => run.datacenters.filter((one) => one.name === name));
-      return { name, operations: meanLatency(own.map(({ operations }) => operations)), stale: measureStaleness(own) };
-    }),
-    pbs,
-    folders: present(runs.map(({ dir }) => dir)),
+    ok: figuresOf(runs).reduce((sum, { ok }) => sum + ok, 0),
+    throughput: meanOf(usual.map(({ throughput }) => throughput)),
+    latency: meanLatency(usual.map(({ latency }) => latency)),
+    latencyInFaults: meanLatency(figuresOf(runs).map(({ latencyInFaults }) => latencyInFaults)),
+    availability: meanOf(troubled.map(({ availability }) => availability)),
   };
 }
 
+function summarizeDatacenters(runs: readonly MeasuredRun[]): SettingSummary["datacenters"] {
+  const places = (kind: OperationKind) => runs.flatMap((run) => run[kind]?.datacenters ?? []);
+  const summarize = (kind: OperationKind, place: string) => {
+    const own = places(kind).filter(({ name }) => name === place);
+    return {
+      latency: meanLatency(own.map(({ latency }) => latency)),
+      availability: meanOf(own.map(({ availability }) => availability)),
+    };
+  };
+  const names = new Set([...places("read"), ...places("write")].map(({ name }) => name));
+  return [...names].map((name) => ({ name, read: summarize("read", name), write: summarize("write", name) }));
+}
+
+/** Samples that a median and a 99th percentile need, as in a single run. */
+const SAMPLES_MIN = { p50: 10, p99: 100 } as const;
+
 function meanLatency(latencies: readonly (Latency | null)[]): MeanLatency | null {
-  const all = present(latencies);
-  const [p50, p95, p99] = (["p50", "p95", "p99"] as const).map((name) => measure(all.map((one) => one[name])));
-  return p50 && p95 && p99 ? { p50, p95, p99 } : null;
-}
-
-/** If no read was stale, the interval shows which share may have stayed undetected. */
-function measureStaleness(runs: readonly Pick<MeasuredRun, "reads" | "stale">[]): Measure | null {
-  const checked = runs.filter(({ reads }) => reads > 0);
-  const [stale, reads] = [sum(checked.map((run) => run.stale)), sum(checked.map((run) => run.reads))];
-  if (reads === 0) return null;
-  if (stale === 0 || checked.length === 1) return { mean: stale / reads, interval: wilsonInterval(stale, reads) };
-  return measure(checked.map((run) => run.stale / run.reads));
-}
-
-function chooseViolations(runs: readonly MeasuredRun[]): readonly SettingViolation[] {
-  const all = runs.flatMap(({ violations, seed, dir }) => violations.map((found) => ({ ...found, seed, dir })));
-  return [...new Set(all.map(({ checker }) => checker))].flatMap((checker) => {
-    const same = all.filter((found) => found.checker === checker);
-    const effort = ({ picture, cause }: FoundViolation): number => 1000 * picture.length + cause.length;
-    const [first] = same.toSorted((a, b) => effort(a) - effort(b));
-    return first === undefined ? [] : [{ ...first, runs: same.length }];
+  const all = latencies.filter((latency) => latency !== null);
+  if (all.length === 0) return null;
+  const samples = all.reduce((sum, latency) => sum + latency.samples, 0);
+  const mean = (name: keyof typeof SAMPLES_MIN): LatencyValue => ({
+    ms: all.reduce((sum, latency) => sum + latency[name].ms * latency.samples, 0) / samples,
+    isLowerBound: all.some((latency) => latency[name].isLowerBound),
+    hasFewSamples: samples / all.length < SAMPLES_MIN[name],
   });
+  return { p50: mean("p50"), p99: mean("p99"), samples };
 }
 
-const present = <T>(values: readonly (T | null)[]): readonly T[] => values.filter((value) => value !== null);
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+function meanOf(values: readonly (number | null)[]): number | null {
+  const all = values.filter((value) => value !== null);
+  return all.length === 0 ? null : all.reduce((sum, value) => sum + value, 0) / all.length;
+}
 
-const countVerdicts = (verdicts: readonly Validity[]): VerdictCounts => ({
-  valid: verdicts.filter((verdict) => verdict === "valid").length,
-  invalid: verdicts.filter((verdict) => verdict === "invalid").length,
-  unknown: verdicts.filter((verdict) => verdict === "unknown").length,
-});
+function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): ReadonlyMap<Key, readonly Item[]> {
+  const groups = new Map<Key, Item[]>();
+  for (const item of items) addTo(groups, keyOf(item), item);
+  return groups;
+}

@@ -1,53 +1,75 @@
-/** Renders a sweep: a recommendation in words, one chart, and one table. */
+/** Renders a sweep: the recommendation, each figure against the setting, and the tables behind them. */
 
-import { formatCount } from "../../checker/base/text.js";
+import { formatCount, formatNumber, formatPercent } from "../../checker/base/text.js";
+import { FEW_SAMPLES_NOTE, formatLatency } from "../../checker/run/performance-text.js";
+import { quoteArgument } from "../client/quote-argument.js";
+import { capitalize, formatList } from "../report/chart/format.js";
 import { type Content, html, type Html } from "../report/chart/html.js";
-import { capitalize, formatDuration, formatNumber, formatPercent, formatRate } from "../report/chart/format.js";
+import { renderChart } from "../report/chart/svg-chart.js";
 import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
-import { type Chart, renderChart } from "../report/chart/svg-chart.js";
-import { stalenessChart } from "./staleness-chart.js";
-import { findCurveFlag, latencyCurve } from "./curve.js";
-import type { Measure } from "./measure.js";
-import { NONE, renderDiagram, renderExperimentPage, renderExperimentTable, renderSection } from "./page.js";
+import { NONE, renderExperimentPage, renderExperimentTable, renderSection } from "./page.js";
+import type { Property } from "./properties.js";
 import type { SweepReport } from "./recommendation.js";
 import { toArguments } from "./settings.js";
-import type { SettingSummary, SettingViolation } from "./summary.js";
-import { isClosedLoop, throughputBars } from "./throughput.js";
+import type { KindSummary, SettingSummary } from "./summary.js";
+import { listSweepCharts } from "./sweep-charts.js";
+import { isClosedLoop, runArguments, type SweepPlan } from "./sweep-plan.js";
+import { formatAvailability, formatPercentiles, formatThroughput } from "./sweep-text.js";
+
+/** Two charts fit side by side on a wide page, and one on a phone. */
+const CHART_WIDTHS = { wide: 570, narrow: 360 } as const;
 
 export async function renderSweep(report: SweepReport): Promise<string> {
-  const { settings, plan, recommendations, finished, planned } = report;
-  const [first, ...others] = recommendations;
-  const chart = chooseChart(report);
-  const common = toArguments(plan.fixed).join(" ");
-  const predicted = settings.filter(({ pbs }) => pbs !== null);
+  const { settings, plan, recommendation, finished, planned, faults, database } = report;
+  const [first = "", ...others] = recommendation.sentences;
+  const charts: Html[] = [];
+  for (const chart of listSweepCharts(report))
+    charts.push(
+      html`<figure><figcaption><h3>${chart.title}</h3></figcaption>${await renderChart(chart, CHART_WIDTHS)}</figure>`,
+    );
   const folders = settings.flatMap((setting) => setting.folders);
   return renderExperimentPage({
     kind: "sweep",
-    name: plan.axes.map((flag) => flag.replaceAll(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)).join(", "),
-    status: null,
-    title: titleOf(report),
-    cause: html`${(first?.sentences ?? []).join(" ")}${others.map(
-      ({ sentences }) => html`<p class="because">${sentences.join(" ")}</p>`,
-    )}`,
+    name: database,
+    status: recommendation.setting === null ? "unknown" : "valid",
+    title: recommendation.title,
+    cause: html`<p>${first}</p>${others.map((sentence) => html`<p class="more">${sentence}</p>`)}`,
     facts: [
       formatCount(settings.length, "setting"),
-      finished < planned
-        ? `unfinished: ${formatNumber(finished)} of ${formatCount(planned, "run")}`
-        : `${formatCount(plan.repeat, "run")} each`,
-      `seeds from ${plan.seed}`,
-      html`<code>${common === "" ? "default options" : common}</code>`,
+      finished < planned ? `${formatNumber(finished)} of ${formatCount(planned, "run")}` : formatCount(planned, "run"),
+      faults.length === 0 ? "no faults" : `faults: ${formatList(faults)}`,
+      html`<code>${toArguments(plan.fixed).join(" ")}</code>`,
     ],
     sections: [
-      ...(chart === null
+      ...(charts.length === 0
         ? []
-        : [renderSection("chart", chart.title, chart.note, html`<figure>${await renderChart(chart.chart)}</figure>`)]),
-      renderSection("settings", "Settings", TABLE_NOTE, settingsTable(report)),
-      ...(settings.some(({ datacenters }) => datacenters.length > 0)
-        ? [renderSection("datacenters", "By data centre", DATACENTERS_NOTE, datacentersTable(settings))]
-        : []),
-      ...(predicted.length === 0
-        ? []
-        : [renderSection("pbs", "Staleness predicted and measured", PBS_NOTE, predictionTable(predicted))]),
+        : [
+            renderSection(
+              "charts",
+              "Figures by setting",
+              describeCharts(report),
+              html`<div class="charts">${charts}</div>`,
+            ),
+          ]),
+      renderSection("settings", "Settings", SETTINGS_NOTE, renderSettings(report)),
+      ...renderParts("faults", "By fault", FAULTS_NOTE, settings, (one) =>
+        one.byFaults.map(({ name, read, write }) => [name, renderInFaults(write, read)]),
+      ),
+      ...renderParts("datacenters", "By data centre", DATACENTERS_NOTE, settings, (one) =>
+        one.datacenters.map(({ name, read, write }) => [name, renderPlace(write, read)]),
+      ),
+      ...renderParts("pbs", "Staleness predicted and measured", PBS_NOTE, settings, ({ pbs }) =>
+        pbs === null
+          ? []
+          : [
+              ["Predicted", formatPercent(pbs.predicted)],
+              [
+                "Measured",
+                html`${formatPercent(pbs.measured)}<small>${pbs.interval.map(formatPercent).join(" to ")}</small>`,
+              ],
+              ["Reads", formatNumber(pbs.reads)],
+            ],
+      ),
       renderSection(
         "repeat",
         "Repeat this sweep",
@@ -64,168 +86,86 @@ export async function renderSweep(report: SweepReport): Promise<string> {
   });
 }
 
-function titleOf({ recommendations, settings }: SweepReport): string {
-  const names = recommendations.map(({ setting }) => (setting === null ? null : (settings[setting]?.short ?? null)));
-  const [only] = recommendations;
-  if (only === undefined) return formatCount(settings.length, "setting");
-  if (recommendations.length > 1)
-    return names.every((name) => name === null) ? "No setting is free of stale reads" : "Recommended settings";
-  const index = only.setting;
-  return index === null ? "No setting is free of stale reads" : `Recommended: ${formatSettingTitle(settings[index])}`;
-}
+const describeCharts = ({ plan }: SweepReport): string =>
+  `Latencies are without faults, on ${plan.fixed["simulate"] === undefined ? "this machine" : "a simulated network"}. Availability is the share of the time in which a client was served, averaged over the runs with faults.`;
 
-const formatSettingTitle = (setting: SettingSummary | undefined): string => setting?.short ?? "";
-
-const TABLE_NOTE =
-  "Means over the runs of a setting, with 95 % intervals. A read is stale if it returned a value that had been overwritten before the read began; only proven cases count. Latencies are of successful operations. Available: share of operations that were answered, while faults were active if there were any.";
-const DATACENTERS_NOTE = "Latency of an operation, p50 / p99, and stale reads, for the clients in each data centre.";
+const SETTINGS_NOTE = `Guaranteed: the database's promise or its quorums rule a violation out. Not seen: these runs had none, but others may. A read is stale if it missed an acknowledged write. > marks a percentile among timeouts, ${FEW_SAMPLES_NOTE}.`;
+const FAULTS_NOTE = "Availability and 99th percentile of the latency while the faults were active.";
+const DATACENTERS_NOTE = "Latency (p50 / p99) and availability for the clients in each data centre.";
 const PBS_NOTE =
   "Probabilistically bounded staleness (Bailis et al., VLDB 2012), for reads that began after an acknowledged write which no other write overlapped. The prediction uses only the latencies of this sweep.";
 
-interface ChosenChart {
-  readonly title: string;
-  readonly note: string;
-  readonly chart: Chart;
-}
-
-/** The chart that answers the question of the sweep; null: nothing was measured. */
-function chooseChart({ settings, plan }: SweepReport): ChosenChart | null {
-  const curve = findCurveFlag(settings);
-  const isStale = settings.some(({ stale }) => stale !== null && stale.mean > 0);
-  if (isClosedLoop(plan) && settings.some(({ throughput }) => throughput !== null))
-    return {
-      title: "Throughput",
-      note: "Each client sends its next operation as soon as it has a reply.",
-      chart: throughputBars(settings),
-    };
-  if (!isStale && curve !== null && settings.some(({ write }) => write !== null))
-    return {
-      title: "Latency of writes",
-      note: "A write that waits for more replicas waits for a slower one.",
-      chart: latencyCurve(settings, curve),
-    };
-  if (!settings.some(({ stale, operations }) => stale !== null && operations !== null)) return null;
-  return {
-    title: "Latency against staleness",
-    note: "Further left is faster, further down is fresher. The dashed line connects the settings that no other one beats in both.",
-    chart: stalenessChart(settings),
-  };
-}
-
-function settingsTable({ settings, plan }: SweepReport): Html {
-  const columns = [
-    { title: "Setting" },
-    { title: "Linearizable" },
-    { title: "Stale reads", isNumber: true },
-    { title: "Stalest", isNumber: true },
-    { title: "Read p50 / p99", isNumber: true },
-    { title: "Write p50 / p99", isNumber: true },
-    { title: "Available", isNumber: true },
-    ...(isClosedLoop(plan) ? [{ title: "Throughput", isNumber: true }] : []),
-    { title: "Replicas agree", isNumber: true },
-    { title: "Lost writes", isNumber: true },
+function renderSettings({ settings, plan, recommendation }: SweepReport): Html {
+  const numbers = [
+    ...(isClosedLoop(plan) ? ["Throughput"] : []),
+    "Write p50 / p99",
+    "Read p50 / p99",
+    "Writes available",
+    "Reads available",
   ];
-  const command = (seed: number, setting: SettingSummary): string =>
-    ["npx kvtest run", ...toArguments({ ...plan.fixed, ...setting.setting }), `--seed ${seed}`].join(" ");
+  const properties = (settings[0]?.properties ?? []).map(({ name }) => ({ title: capitalize(name) }));
+  const tags = new Map([
+    [recommendation.setting, "recommended"],
+    [recommendation.unproven, "best, but unproven"],
+    [recommendation.alternative, "more available"],
+  ]);
   return renderExperimentTable(
     "Settings",
-    columns,
-    settings.map((one) => [
-      one.short,
-      linearizableCell(one, command),
-      one.stale === null ? NONE : withInterval(one.stale, formatPercent),
-      one.stalestMs === null ? NONE : formatDuration(one.stalestMs),
-      latencyCell(one.read),
-      latencyCell(one.write),
-      one.availability === null ? NONE : withInterval(one.availability, formatPercent, 1),
-      ...(isClosedLoop(plan) ? [one.throughput === null ? NONE : withInterval(one.throughput, formatRate)] : []),
-      convergeCell(one.converge),
-      one.lostWrites === null
-        ? NONE
-        : one.lostWrites === 0
-          ? "0"
-          : html`<span class="invalid">${formatNumber(one.lostWrites)}</span>`,
+    [{ title: "Setting" }, ...numbers.map((title) => ({ title, isNumber: true })), ...properties],
+    settings.map((one, i) => [
+      html`${one.name}${tags.has(i) ? html` <mark>${tags.get(i)!}</mark>` : null}${renderNote(one.meaning)}${
+        one.runs < one.planned ? renderNote(`${one.runs} of ${formatCount(one.planned, "run")}`) : null
+      }${one.problems.slice(0, 1).map((problem) => html`<details><summary>inconclusive run</summary>${renderNote(problem)}</details>`)}`,
+      ...(isClosedLoop(plan) ? [formatThroughput(one) ?? NONE] : []),
+      ...[one.write, one.read].map(({ latency }) => formatPercentiles(latency) ?? NONE),
+      ...[one.write, one.read].map((kind) => formatAvailability(kind) ?? NONE),
+      ...one.properties.map((property) => renderProperty(property, plan)),
     ]),
   );
 }
 
-const withInterval = (
-  { mean, interval }: Measure,
-  format: (value: number) => string,
-  max = Number.POSITIVE_INFINITY,
-): Html =>
-  html`${format(mean)}${
-    interval === null || (interval[0] === interval[1] && interval[0] === mean)
-      ? null
-      : mean === 0
-        ? html`<small>at most ${format(interval[1])}</small>`
-        : html`<small>${format(interval[0])} to ${format(Math.min(max, interval[1]))}</small>`
-  }`;
+const renderNote = (text: string): Html | null => (text === "" ? null : html`<small>${text}</small>`);
 
-const latencyCell = (latency: SettingSummary["read"]): Content =>
-  latency === null ? NONE : html`${formatDuration(latency.p50.mean)} / ${formatDuration(latency.p99.mean)}`;
-
-/** Whether the claim holds, is violated (with a link to the counterexample), or was not tested. */
-function linearizableCell(
-  setting: SettingSummary,
-  command: (seed: number, setting: SettingSummary) => string,
-): Content {
-  const { valid, invalid, unknown } = setting.linearizable;
-  const judged = valid + invalid;
-  if (judged === 0)
-    return html`<span class="verdict unknown">${renderVerdictIcon("unknown")} ${unknown > 0 ? "unknown" : "not tested"}</span>`;
-  if (invalid === 0) return html`<span class="verdict valid">${renderVerdictIcon("valid")} holds</span>`;
-  const found = setting.violations.find(({ checker }) => checker === "linearizable");
-  const state = html`<span class="verdict invalid">${renderVerdictIcon("invalid")} violated in ${formatNumber(invalid)} of ${formatNumber(judged)}</span>`;
-  return found === undefined
-    ? state
-    : html`<details><summary>${state}</summary>${renderExample(found, command(found.seed, setting))}</details>`;
+function renderProperty({ state, text, detail, amount, example }: Property, plan: SweepPlan): Html {
+  if (state === "guaranteed" || state === "met")
+    return html`<span class="verdict valid">${renderVerdictIcon("valid")} ${text}</span>${renderNote(detail)}`;
+  if (example === null) return html`<span class="none">${text}</span>${renderNote(detail)}`;
+  const label = html`<span class="verdict invalid">${renderVerdictIcon("invalid")} violated</span>`;
+  const facts = renderNote(amount === null || detail === "" ? text : `${text}: ${detail}`);
+  if (example.dir !== null) return html`<a href="runs/${example.dir}/report.html">${label}</a>${facts}`;
+  const command = ["npx kvtest run", ...runArguments(plan, example).map(quoteArgument)].join(" ");
+  return html`<details><summary>${label}</summary><pre tabindex="0">${command}</pre></details>${facts}`;
 }
 
-const renderExample = ({ cause, picture, dir }: SettingViolation, command: string): Html =>
-  html`<p>${capitalize(cause)}</p>${picture.length === 0 ? null : renderDiagram(picture)}<pre tabindex="0">${command}</pre>${
-    dir === null ? null : html`<a href="runs/${dir}/report.html">Report</a>`
-  }`;
-
-function convergeCell({ agreedIn, of, medianMs }: SettingSummary["converge"]): Content {
-  if (of === 0) return NONE;
-  if (agreedIn < of) return html`<span class="invalid">not in ${of - agreedIn} of ${formatCount(of, "run")}</span>`;
-  return medianMs === null ? "yes" : html`after ${formatDuration(medianMs)}`;
+/** A table with a column for each part that the settings have; nothing if they have none. */
+function renderParts(
+  id: string,
+  title: string,
+  note: string,
+  settings: readonly SettingSummary[],
+  partsOf: (setting: SettingSummary) => readonly (readonly [name: string, cell: Content])[],
+): readonly Html[] {
+  const parts = settings.map((one) => new Map(partsOf(one)));
+  const names = [...new Set(parts.flatMap((own) => [...own.keys()]))];
+  if (names.length === 0) return [];
+  const rows = settings.map((one, i) => [one.name, ...names.map((name) => parts[i]!.get(name) ?? NONE)]);
+  const columns = ["Setting", ...names].map((name) => ({ title: name }));
+  return [renderSection(id, title, note, renderExperimentTable(title, columns, rows))];
 }
 
-function datacentersTable(settings: readonly SettingSummary[]): Html {
-  const names = [...new Set(settings.flatMap(({ datacenters }) => datacenters.map(({ name }) => name)))];
-  return renderExperimentTable(
-    "Data centres",
-    [{ title: "Setting" }, ...names.map((title) => ({ title, isNumber: true }))],
-    settings.map(({ short, datacenters }) => [
-      short,
-      ...names.map((name) => {
-        const own = datacenters.find((one) => one.name === name);
-        if (own === undefined || own.operations === null) return NONE;
-        return html`${latencyCell(own.operations)}<small>${own.stale === null ? "no reads" : `${formatPercent(own.stale.mean)} stale`}</small>`;
-      }),
-    ]),
-  );
+function renderInFaults(write: KindSummary, read: KindSummary): Html {
+  return renderKinds([write, read], (kind) => {
+    const p99 = (kind.latencyInFaults ?? kind.latency)?.p99;
+    return [formatAvailability(kind), p99 === undefined ? null : formatLatency(p99)];
+  });
 }
 
-const predictionTable = (settings: readonly SettingSummary[]): Html =>
-  renderExperimentTable(
-    "Predictions",
-    [
-      { title: "Setting" },
-      { title: "Predicted", isNumber: true },
-      { title: "Measured", isNumber: true },
-      { title: "Reads", isNumber: true },
-    ],
-    settings.map(({ short, pbs }) =>
-      pbs === null
-        ? [short, NONE, NONE, NONE]
-        : [
-            short,
-            formatPercent(pbs.predicted),
-            withInterval({ mean: pbs.measured, interval: pbs.interval }, formatPercent),
-            formatNumber(pbs.reads),
-          ],
-    ),
-  );
+const renderPlace = (...kinds: readonly Pick<KindSummary, "latency" | "availability">[]): Html =>
+  renderKinds(kinds, (kind) => [formatPercentiles(kind.latency), formatAvailability(kind)]);
+
+/** `kinds`: writes, then reads. */
+const renderKinds = <Kind>(kinds: readonly Kind[], describe: (kind: Kind) => readonly (string | null)[]): Html =>
+  html`${kinds.map((kind, i) => {
+    const text = describe(kind).filter((part) => part !== null);
+    return html`<div><span class="none">${i === 0 ? "writes" : "reads"}</span> ${text.join(", ") || "not measured"}</div>`;
+  })}`;

@@ -10,7 +10,7 @@ import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { formatRunId, writeJson } from "../run/archive.js";
 import { parseRunFlags, type ReferenceTestConfig } from "../config/flags.js";
-import { type Setting, toFlags } from "./settings.js";
+import { type Setting, toArguments, toFlags } from "./settings.js";
 
 export const SWEEP_FILES = {
   plan: "plan.json",
@@ -134,6 +134,13 @@ export function readFinished<Result>(dir: string, result: z.ZodType<Result>): re
   }
   return [...byTask.values()];
 }
+
+/** Arguments of `kvtest run` for one run of the plan. */
+export const runArguments = ({ fixed, settings, seed }: SweepPlan, { setting, repeat }: SweepTask): readonly string[] =>
+  toArguments({ ...fixed, ...settings[setting], seed: String((seed + repeat) % 2 ** 32) });
+
+/** Whether each client sends its next operation at once. Otherwise the throughput is only the rate that was asked for. */
+export const isClosedLoop = ({ fixed }: Pick<SweepPlan, "fixed">): boolean => fixed["rate"] === "max";
 
 /** @throws for flags that are invalid, which a plan that was read or created does not have */
 export function parseTaskSetting(

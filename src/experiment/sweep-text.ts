@@ -1,76 +1,61 @@
 /** Formats a sweep for the terminal: the recommendation and a table. */
 
-import { formatDuration, formatPercent, formatRate } from "../report/chart/format.js";
+import { formatPercent, formatRate } from "../../checker/base/text.js";
+import { FEW_SAMPLES_NOTE, formatLatency } from "../../checker/run/performance-text.js";
+import type { Property } from "./properties.js";
 import type { SweepReport } from "./recommendation.js";
-import type { MeanLatency, SettingSummary } from "./summary.js";
+import { isClosedLoop } from "./sweep-plan.js";
+import type { KindSummary, MeanLatency, SettingSummary } from "./summary.js";
 
-const HEAD = [
-  "setting",
-  "verdict",
-  "linearizable",
-  "stale reads",
-  "stalest",
-  "read p50/p99",
-  "write p50/p99",
-  "available",
-  "ok/s",
-  "agree after",
-  "lost writes",
-  "predicted",
-  "measured",
-];
+const MISSING = "-";
 
-export function formatSweep({ settings, recommendations }: SweepReport): string {
-  const rows = [HEAD, ...settings.map(formatRow)];
-  // Omit columns without values.
-  const kept = HEAD.map((_, i) => i).filter((i) => i === 0 || rows.slice(1).some((row) => row[i] !== "-"));
-  const widths = kept.map((i) => Math.max(...rows.map((row) => (row[i] ?? "").length)));
-  const table = rows.map((row) =>
+/** Only the table: the sentences need the width of the terminal. */
+export function formatSweepTable({ settings, plan }: SweepReport): readonly string[] {
+  const head = [
+    "setting",
+    ...(isClosedLoop(plan) ? ["ok/s"] : []),
+    "write p50/p99",
+    "read p50/p99",
+    "writes up",
+    "reads up",
+    ...(settings[0]?.properties ?? []).map(({ name }) => name),
+    "predicted stale",
+  ];
+  const rows = settings.map((one) =>
+    [
+      one.name,
+      ...(isClosedLoop(plan) ? [formatThroughput(one) ?? MISSING] : []),
+      ...[one.write, one.read].map(({ latency }) => formatPercentiles(latency) ?? MISSING),
+      ...[one.write, one.read].map((kind) => formatAvailability(kind) ?? MISSING),
+      ...one.properties.map(formatProperty),
+      one.pbs === null ? MISSING : `${formatPercent(one.pbs.predicted)} (measured ${formatPercent(one.pbs.measured)})`,
+    ].map((cell) => cell.replaceAll("\u00a0", " ")),
+  );
+  const kept = [...head.keys()].filter((i) => rows.some((row) => row[i] !== MISSING));
+  const widths = head.map((title, i) => Math.max(title.length, ...rows.map((row) => row[i]!.length)));
+  const lines = [head, ...rows].map((row) =>
     kept
-      .map((i, n) => (i === 0 ? (row[i] ?? "").padEnd(widths[n] ?? 0) : (row[i] ?? "").padStart(widths[n] ?? 0)))
+      .map((i) => row[i]!.padEnd(widths[i]!))
       .join("  ")
       .trimEnd(),
   );
-  const sentences = recommendations.map((one) => one.sentences.join(" ").replaceAll("\u00a0", " "));
-  return [...sentences, ...(sentences.length === 0 ? [] : [""]), ...table].join("\n");
+  return lines.some((line) => /s\*/.test(line)) ? [...lines, FEW_SAMPLES_NOTE] : lines;
 }
 
-function formatRow(one: SettingSummary): readonly string[] {
-  const { linearizable, converge, pbs } = one;
-  const { valid, invalid, unknown } = linearizable;
-  const cells = [
-    one.short,
-    formatVerdicts(one),
-    valid + invalid === 0
-      ? unknown > 0
-        ? "unknown"
-        : "-"
-      : invalid === 0
-        ? "holds"
-        : `violated ${invalid}/${valid + invalid}`,
-    one.stale === null ? "-" : formatPercent(one.stale.mean),
-    one.stalestMs === null ? "-" : formatDuration(one.stalestMs),
-    formatLatency(one.read),
-    formatLatency(one.write),
-    one.availability === null ? "-" : formatPercent(one.availability.mean),
-    one.throughput === null ? "-" : formatRate(one.throughput.mean),
-    converge.of === 0
-      ? "-"
-      : `${converge.agreedIn < converge.of ? `${converge.agreedIn} of ${converge.of} ` : ""}${converge.medianMs === null ? "never" : formatDuration(converge.medianMs)}`,
-    one.lostWrites === null ? "-" : String(one.lostWrites),
-    pbs === null ? "-" : formatPercent(pbs.predicted),
-    pbs === null ? "-" : formatPercent(pbs.measured),
-  ];
-  return cells.map((cell) => cell.replaceAll("\u00a0", " "));
-}
+const formatProperty = ({ state, text }: Property): string =>
+  (state === "violated" ? `violated: ${text}` : text).replace("violated: in", "violated in");
 
-function formatVerdicts({ runs, verdicts }: SettingSummary): string {
-  const worst = (["invalid", "unknown", "valid"] as const).find((status) => verdicts[status] > 0);
-  if (worst === undefined) return "no run";
-  return verdicts[worst] === runs ? worst : `${worst} ${verdicts[worst]}/${runs}`;
-}
+export const formatPercentiles = (latency: MeanLatency | null): string | null =>
+  latency && `${formatLatency(latency.p50)} / ${formatLatency(latency.p99)}`;
 
-const formatLatency = (latency: MeanLatency | null): string =>
-  latency === null
-    ? "-"
-    : [latency.p50, latency.p99].map(({ mean }) => (mean < 10 ? mean.toFixed(1) : mean.toFixed(0))).join("/");
+export const formatAvailability = ({ availability }: Pick<KindSummary, "availability">): string | null =>
+  availability === null ? null : formatPercent(availability);
+
+/** Successful reads and writes per second. */
+export const throughputOf = ({ read, write }: SettingSummary): number | null =>
+  read.throughput === null && write.throughput === null ? null : (read.throughput ?? 0) + (write.throughput ?? 0);
+
+export function formatThroughput(setting: SettingSummary): string | null {
+  const perSecond = throughputOf(setting);
+  return perSecond === null ? null : formatRate(perSecond);
+}

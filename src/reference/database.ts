@@ -12,6 +12,8 @@ import type { DatabaseInfo, TestConfig } from "../config/config.js";
 import { isRemote } from "../config/datacenters.js";
 import { parseTestFlags } from "../config/external-test.js";
 import type { ReferenceTestConfig } from "../config/flags.js";
+import type { Guarantees } from "../config/guarantees.js";
+import { MATRIX_FAULTS } from "../config/mode-claims.js";
 import { leadershipOf, listWeakSettings, modeOf } from "../config/modes.js";
 import type { ProtocolConfig } from "../replica/protocol/wire.js";
 import type { ClusterClients, Database } from "../run/database.js";
@@ -22,6 +24,7 @@ export const REFERENCE_STORE: Database = {
   name: "the reference store",
   plan: (flags, freshSeed) => parseTestFlags(flags, null, freshSeed),
   describe: async (test) => ({ test, info: describeReferenceStore(requireReferenceTest(test)) }),
+  guarantees: (test) => listGuarantees(requireReferenceTest(test)),
   async start(context) {
     const test = requireReferenceTest(context.test);
     const { nodes, protocol, fsync, seed, bug, datacenters } = test;
@@ -58,6 +61,13 @@ export function describeReferenceStore(test: Pick<ReferenceTestConfig, "protocol
     readsLocally: mode.readsLocally === true,
     onlyLeaderAnswers: leadershipOf(protocol) === "elected" && mode.readsAnywhere?.(protocol) !== true,
   };
+}
+
+/** The modes promise nothing with a planted bug, or under faults that the claims matrix does not test, such as wrong clocks. */
+function listGuarantees({ protocol, nodes, bug, fsync, nemesis }: ReferenceTestConfig): Guarantees {
+  const all = modeOf(protocol).guarantees?.(protocol, nodes.length) ?? {};
+  const isTested = nemesis.faults.every((kind) => MATRIX_FAULTS.some((tested) => tested === kind));
+  return bug === undefined && fsync && isTested ? all : { meanings: all.meanings };
 }
 
 type Reachable = { readonly dial: Dial; readonly time: Time };

@@ -153,7 +153,7 @@ const survival = z.object({
 });
 
 const latencyValue = z.object({ ms: z.number(), isLowerBound: z.boolean(), hasFewSamples: z.boolean() });
-const latency = z.object({
+export const latencySchema = z.object({
   samples: z.number(),
   p50: latencyValue,
   p95: latencyValue,
@@ -171,13 +171,13 @@ const figures = z.object({
   rejected: z.number(),
   unsent: measured,
   throughput: measured,
-  latency: latency.nullable(),
+  latency: latencySchema.nullable(),
   availability: measured,
   unavailableMs: measured,
   longestOutageMs: measured,
 });
 const places = z.array(
-  z.object({ name: z.string(), durationMs: z.number(), availability: measured, latency: latency.nullable() }),
+  z.object({ name: z.string(), durationMs: z.number(), availability: measured, latency: latencySchema.nullable() }),
 );
 const kindFigures = figures.extend({
   duringFaults: figures.nullable(),
@@ -185,7 +185,7 @@ const kindFigures = figures.extend({
   outages: z.array(timeRange),
   nodes: places,
   datacenters: places,
-  windows: z.array(timeRange.extend({ latency })),
+  windows: z.array(timeRange.extend({ latency: latencySchema })),
 });
 const faultImpact = z.object({ outageMs: z.number(), recoveryMs: measured }).nullable();
 

@@ -9,6 +9,7 @@ import type { Exchange } from "../client/database-client.js";
 import type { TestCluster } from "../client/test-cluster.js";
 import type { RemoteHost } from "../cluster/remote-host.js";
 import type { DatabaseInfo, TestConfig } from "../config/config.js";
+import type { Guarantees } from "../config/guarantees.js";
 import type { ParseResult, RunFlags } from "../config/flags.js";
 import type { CustomWorkload } from "../workload/custom.js";
 import type { Workload, WorkloadParameters } from "../workload/definition.js";
@@ -19,6 +20,8 @@ export interface Database {
   readonly name: string;
   /** Validates the options of a test and adds the defaults, such as what the database promises. Starts nothing. */
   plan(flags: RunFlags, freshSeed: number): ParseResult<TestConfig>;
+  /** What this test's settings rule out, also under its faults. Absent: nothing. */
+  guarantees?(test: TestConfig): Guarantees;
   /** Finds the programs. Returns the test as it will run, and what reports say about the database. */
   describe(test: TestConfig): Promise<{ readonly test: TestConfig; readonly info: DatabaseInfo }>;
   /** Resolves when all nodes are ready. If that fails, nothing is left running. */

@@ -114,11 +114,11 @@ test("a failure in ci prints the command that repeats its last attempt", async (
 });
 
 test("a sweep exits with the worst verdict of its runs", async () => {
-  const sweep = async (flags: string) => (await here(`sweep ${SHORT} --seed 1 ${flags}`)).exitCode;
+  const sweep = async (flags: string) => (await here(`sweep ${SHORT} --runs 1 --seed 1 ${flags}`)).exitCode;
   expect(await sweep("--write-quorum 0,1")).toBe(0);
   expect(await sweep("--read-from leader,any --write-quorum 0 --replication-delay 200")).toBe(1);
   // No write is ever acknowledged.
-  expect(await sweep("--write-quorum 0,2 --replication-delay 60000")).toBeGreaterThan(0);
+  expect(await sweep("--write-quorum 0,2 --replication-delay 60000 --timeout 1000")).toBeGreaterThan(0);
 });
 
 test("a suite and the command line expect the same things", async () => {

@@ -15,13 +15,58 @@ test("the cluster grows with the largest write quorum, unless --nodes is given",
   expect(given.stderr).toContain('invalid value for --write-quorum: "5" (expected 0..4');
 });
 
+test("a write waits for the k-th fastest of five followers, and the first chart shows it", async () => {
+  const dir = freshDir();
+  const words =
+    "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --time-limit 15 --seed 1";
+  await kvtest(words.split(" "), dir);
+  const folder = join(dir, "runs", readdirSync(join(dir, "runs"))[0]!);
+  const page = readFileSync(join(folder, "sweep.html"), "utf8");
+  const [, chart = ""] = /role="img" aria-label="([^"]+)"/.exec(page) ?? [];
+  expect(chart).toMatch(/^Median latency of writes\. W=1: /);
+  const drawn = [...chart.matchAll(/: (\d+) ms/g)].map(([, ms]) => Number(ms));
+  // The medians of the order statistics of five uniform delays: those of Beta(k, 6 - k).
+  for (const [i, ms] of [129, 314, 500, 686, 871].entries())
+    expect(Math.abs(drawn[i]! / ms - 1), chart).toBeLessThan(0.1);
+
+  const { settings, recommendation } = JSON.parse(readFileSync(join(folder, "sweep.json"), "utf8")) as SweepReport;
+  expect(settings.map(({ properties }) => properties[0]?.state)).toEqual([...Array(4).fill("violated"), "guaranteed"]);
+  expect(settings.map(({ write }) => write.availability)).toEqual([1, 1, 1, 1, 1]);
+  expect(recommendation.title).toBe("Use W=5");
+  const links = [...page.matchAll(/<a href="(runs\/[^"]+)"><span class="verdict invalid"/g)];
+  expect(links.length).toBeGreaterThanOrEqual(4);
+  for (const [, link] of links) expect(readFileSync(join(folder, link!), "utf8")).toContain("Invalid:");
+}, 300_000);
+
+test("a mode alone is compared in its sensible settings, and given options stay", async () => {
+  const list = async (words: string) => (await kvtestHere(`sweep --list ${words}`.split(" "))).stdout.split("\n");
+  expect(await list("--mode quorum")).toHaveLength(3 * 3 * 3);
+  expect(await list("--mode leader")).toHaveLength(5 * 2 * 3);
+  expect(await list("--mode quorum --nodes 5 --nemesis kill")).toHaveLength(5 * 5);
+  expect(await list("--mode quorum --write-quorum 2")).toEqual(["as given"]);
+  expect(await list("--db redis --set wait=0..2")).toEqual(["set wait=0", "set wait=1", "set wait=2"]);
+});
+
 test("with --rate max, throughput is plotted on the page and in a separate file", async () => {
   const dir = freshDir();
-  const words = ["sweep", "--simulate", "--mode", "abd,raft", "--nodes", "3", "--rate", "max", "--time-limit", "1"];
+  const words = [
+    "sweep",
+    "--simulate",
+    "--mode",
+    "abd,raft",
+    "--nodes",
+    "3",
+    "--rate",
+    "max",
+    "--time-limit",
+    "1",
+    "--runs",
+    "1",
+  ];
   const { exitCode, stdout } = await kvtest([...words, "--seed", "1", "--plot", "plot.svg", "--json"], dir);
   expect(exitCode).toBe(0);
   const report = JSON.parse(stdout) as SweepOutput;
-  expect(readFileSync(join(dir, report.dir, "sweep.html"), "utf8")).toContain('<h2 id="chart">Throughput</h2>');
+  expect(readFileSync(join(dir, report.dir, "sweep.html"), "utf8")).toContain("<h3>Throughput</h3>");
   const svg = readFileSync(join(dir, "plot.svg"), "utf8");
   expect(svg).toMatch(/<title>Throughput\. abd: [\d,]+\/s; raft: [\d,]+\/s<\/title>/);
   rmSync(join(dir, "plot.svg"));
@@ -80,9 +125,9 @@ test("all invalid settings are reported before anything runs", async () => {
   ]);
   expect((await kvtestHere(["sweep", "--resume", "nowhere"], dir)).exitCode).toBe(254);
   expect((await kvtestHere(["sweep", "--runs", "0"], dir)).exitCode).toBe(254);
-  const nowhere = await kvtestHere(["sweep", "--mode", "abd,raft", "--plot", "no/such/plot.png"], dir);
+  const nowhere = await kvtestHere(["sweep", "--mode", "abd", "--plot", "no/such/plot.png"], dir);
   expect(nowhere.exitCode).toBe(254);
-  for (const problem of ["ends in .svg", "no such directory: no/such", "takes --rate max"]) {
+  for (const problem of ["ends in .svg", "no such directory: no/such", "only one setting"]) {
     expect(nowhere.stderr).toContain(problem);
   }
   const listed = await kvtestHere(

@@ -27,14 +27,17 @@ async function simulateFlags(flags: RunFlags): Promise<RunFigures> {
   return measureRun({ config, ...(await simulateRun(config, faults, { allowVacuous: true })) });
 }
 
+const mediansOf = (figures: RunFigures["read"]): readonly number[] =>
+  figures!.datacenters.map(({ latency }) => latency!.p50.ms);
+
 test("a consistency level decides which data centres an operation waits for", async () => {
   const run = (consistencyLevel: string) =>
     simulateFlags({ ...PLACED, mode: "quorum", cas: false, wanJitter: "0", consistencyLevel });
   const medians: { [level: string]: readonly number[] } = {};
   for (const level of ["LOCAL_QUORUM", "QUORUM", "EACH_QUORUM"]) {
-    const { datacenters, stale } = await run(level);
-    medians[level] = datacenters.map(({ operations }) => operations?.p50 ?? Number.NaN);
-    expect(stale > 0, level).toBe(level === "LOCAL_QUORUM");
+    const { read, stale } = await run(level);
+    medians[level] = mediansOf(read);
+    expect(stale!.count > 0, level).toBe(level === "LOCAL_QUORUM");
   }
   const [local = [], quorum = [], each = []] = [medians["LOCAL_QUORUM"], medians["QUORUM"], medians["EACH_QUORUM"]];
   for (const ms of local) expect(ms).toBeLessThan(20);
@@ -47,8 +50,8 @@ test("a consistency level decides which data centres an operation waits for", as
 });
 
 test("clients reach a leader in another data centre over the same links as its nodes", async () => {
-  const { datacenters } = await simulateFlags({ ...PLACED, mode: "leader", writeQuorum: "0", wanJitter: "0" });
-  expect(datacenters.map(({ operations }) => Math.round((operations?.p50 ?? 0) / 20) * 20)).toEqual([0, 80, 160]);
+  const { read } = await simulateFlags({ ...PLACED, mode: "leader", writeQuorum: "0", wanJitter: "0" });
+  expect(mediansOf(read).map((ms) => Math.round(ms / 20) * 20)).toEqual([0, 80, 160]);
   // The leader is in eu, so only clients in us get no reply while eu and us are partitioned.
   const { test: config, schedule: faults } = plan(
     { ...PLACED, nemesis: "partition", between: "eu,us", writeQuorum: "0", timeLimit: "5", timeout: "400" },
@@ -98,7 +101,7 @@ test("real processes in two data centres are as far apart as configured", async 
   const { dir } = JSON.parse(stdout) as { readonly dir: string };
   const figures = await evaluateDirectory(join(dir), "figures");
   if ("problem" in figures) throw new Error(figures.problem);
-  const [eu = 0, us = 0] = figures.result.datacenters.map(({ operations }) => operations?.p50);
+  const [eu = 0, us = 0] = mediansOf(figures.result.write);
   // Two of three nodes are in eu, so its clients need no message to us.
   expect(us).toBeGreaterThan(180);
   expect(eu).toBeLessThan(us - 100);

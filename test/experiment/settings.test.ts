@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { type FinishedTask, type SweepPlan, remainingTasks } from "../../src/experiment/sweep-plan.js";
-import { runArguments } from "../../src/experiment/run-sweep.js";
+import { type FinishedTask, type SweepPlan, remainingTasks, runArguments } from "../../src/experiment/sweep-plan.js";
 import {
   formatSetting,
   combineRepeated,
   combineSettings,
   formatSettingShort,
   parseValues,
+  splitSettings,
   toArguments,
   toFlags,
 } from "../../src/experiment/settings.js";
@@ -68,12 +68,12 @@ test("a flag with an empty value is a switch", () => {
 });
 
 test("a flag that can be given several times has a setting for each combination of its values", () => {
-  const values = combineRepeated(["kill.signals=SIGKILL+SIGTERM,SIGKILL", "starve.share=0.2..0.5"]);
+  const values = combineRepeated(["kill.signals=SIGKILL+SIGTERM,SIGKILL", "starve.share=0.2..0.5"], false);
   expect(values).toEqual([
     "kill.signals=SIGKILL,SIGTERM starve.share=0.2..0.5",
     "kill.signals=SIGKILL starve.share=0.2..0.5",
   ]);
-  const setting = { faultParam: values[1]! };
+  const setting = { faultParam: "kill.signals=SIGKILL starve.share=0.2..0.5" };
   expect(toFlags(setting)).toEqual({ faultParam: ["kill.signals=SIGKILL", "starve.share=0.2..0.5"] });
   expect(toArguments(setting)).toEqual([
     "--fault-param",
@@ -81,6 +81,18 @@ test("a flag that can be given several times has a setting for each combination 
     "--fault-param",
     "starve.share=0.2..0.5",
   ]);
+});
+
+test("a setting of a database takes ranges and lists, and other values stay as they are", () => {
+  expect(combineRepeated(["W=1..2,5", "DIR=../a", "OPTS=-Dx=1 -v"], true)).toEqual(
+    ["1", "2", "5"].map((w) => `W=${w} DIR=../a OPTS=-Dx=1 -v`),
+  );
+  expect(splitSettings({ nodes: "3", set: "W=1 OPTS=-Dx=1 -v" })).toEqual({
+    nodes: "3",
+    "set W": "1",
+    "set OPTS": "-Dx=1 -v",
+  });
+  expect(combineRepeated(["W=5..1"], true)).toEqual({ problem: expect.stringContaining("ascending") });
 });
 
 const plan: SweepPlan = {

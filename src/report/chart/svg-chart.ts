@@ -7,8 +7,6 @@ import type { TopLevelSpec } from "vega-lite";
 import { COLOURS_OF_LIGHT } from "../style.js";
 import { html, type Html, trusted } from "./html.js";
 
-const WIDE_PX = 940;
-const NARROW_PX = 250;
 const FILE_PX = 640;
 
 export const CHART_CONFIG = {
@@ -57,12 +55,12 @@ export interface Chart {
   readonly spec: (width: number) => TopLevelSpec;
 }
 
-export async function renderChart(chart: Chart): Promise<Html> {
+export async function renderChart(chart: Chart, widths = { wide: 940, narrow: 250 }): Promise<Html> {
   const { id, label } = chart;
   const svg = async (width: number): Promise<string> =>
     // Vega numbers the clip paths of every chart from 0.
     (await renderSvg(chart, width)).replaceAll(/\bclip(\d+)\b/g, `${id}-${width}-clip$1`);
-  const [wide, narrow] = [await svg(WIDE_PX), await svg(NARROW_PX)];
+  const [wide, narrow] = [await svg(widths.wide), await svg(widths.narrow)];
   return html`<div class="picture wide" role="img" aria-label="${label}">${trusted(wide)}</div><div class="picture narrow" role="img" aria-label="${label}">${trusted(narrow)}</div>`;
 }
 
