@@ -82,10 +82,10 @@ type FaultTime = Omit<FaultFigures, OperationKind>;
 const listFaults = memoize((history: History): readonly FaultTime[] => {
   const { span } = classifyOperations(history);
   if (span === null) return [];
-  const kinds = new Map(history.faults.map(({ fault, f }) => [fault, f]));
+  const begins = new Map(history.faults.filter(({ phase }) => phase === "begin").map((event) => [event.fault, event]));
   return faultIntervals(history.faults, span.toMs, ({ time }) => time / 1e6)
-    .map(({ id, from, to }) => ({ id, f: kinds.get(id)!, fromMs: from, toMs: to }))
-    .sort((a, b) => a.fromMs - b.fromMs);
+    .map(({ id, from, to }) => ({ id, f: begins.get(id)!.f, fromMs: from, toMs: to }))
+    .sort((a, b) => a.fromMs - b.fromMs || begins.get(a.id)!.index - begins.get(b.id)!.index);
 });
 
 /** Some operations of one kind, and their outages. */
