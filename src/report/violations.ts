@@ -26,7 +26,7 @@ import {
   operationsFrom,
   type Recording,
 } from "./causes.js";
-import { capitalize, formatDuration, formatJson, formatKey, toShownOperation } from "./chart/format.js";
+import { capitalize, formatDuration, formatJson, formatKey, toShownOperation, truncate } from "./chart/format.js";
 import { formatCount } from "../../checker/base/text.js";
 import { collectFaults, endOfHistory, type RecordedFault } from "./chart/spans.js";
 import { type CheckerDetails, readCheckerDetails } from "./findings.js";
@@ -624,6 +624,8 @@ const describeCrash = (exit: SurvivalDetails["crashes"][number]): IllustratedVio
 /* Replicas */
 
 const DISAGREEMENTS_MAX = 5;
+/** A longer common beginning of the states is left out. */
+const COMMON_MAX = 16;
 
 const describeDivergence = (
   { disagreements, lost, phantoms, finalState }: NonNullable<CheckerDetails["converges"]>,
@@ -633,9 +635,13 @@ const describeDivergence = (
   const time = endOfHistory({ ...history, operations: history.operations.filter(({ f }) => f !== "dump") });
   const replicasOf = (key: string): Picture => {
     const values = [...disagreements, ...finalState].find((each) => each.key === key)?.values ?? {};
-    const texts = Object.entries(values).map(([name, held]) => [
+    const whole = Object.values(values).map((held) => held?.map((one) => JSON.stringify(one)).join(", ") ?? "");
+    // Long lists differ only after a common beginning, which would hide the difference.
+    const same = (whole[0] ?? "").split("").findIndex((unit, i) => whole.some((text) => text[i] !== unit));
+    const from = same < COMMON_MAX ? 0 : (whole[0] ?? "").lastIndexOf(",", same - 1) + 1;
+    const texts = Object.entries(values).map(([name, held], i) => [
       name,
-      held === null ? "nothing" : held.map(show).join(", "),
+      held === null ? "nothing" : from > 0 ? `…${truncate(whole[i]!.slice(from), 24)}` : held.map(show).join(", "),
     ]);
     const counts = new Map<string, number>();
     for (const [, text = ""] of texts) counts.set(text, (counts.get(text) ?? 0) + 1);

@@ -1,10 +1,17 @@
 /** `npm run soak -- recount` does the same for 200 runs. */
 
 import { expect, test } from "vitest";
-import { recountSimulatedRuns } from "./recount-runs.js";
+import { recountRun, recountSimulatedRuns } from "./recount-runs.js";
 
 test("a recount from the history agrees with every figure, title, sentence and arrow", async () => {
   const titles = Object.keys(await recountSimulatedRuns(17, 3));
   expect(titles).toEqual(expect.arrayContaining(["stale read", "lost write", "lost update", "write skew"]));
   expect(titles).toEqual(expect.arrayContaining(["outage", "unsent", "timeout", "stalled", "stale", "inversions"]));
 }, 300_000);
+
+test("replicas whose lists differ only after a long common beginning are recounted too", async () => {
+  const load = { simulate: true, nodes: 3, timeLimit: "4s", rate: 200, workload: "list-append", seed: 1025 };
+  const faults = { nemesis: ["kill"], nemesisInterval: "1s", target: "leader" } as const;
+  const store = { writeQuorum: 0, replicationDelay: "0..80", set: { failover: "naive" } } as const;
+  expect(await recountRun({ ...load, ...faults, ...store })).toContain("diverged replicas");
+});

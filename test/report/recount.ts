@@ -183,7 +183,8 @@ function checkReplicas(
     const dump = calls.findLast((call) => call.f === "dump" && call.type === "ok" && call.node === node)?.value;
     const held = (dump as { readonly [key: string]: readonly unknown[] })[key];
     const accepted = held === undefined ? ["nothing", "nil"] : [held.map(show).join(", ")];
-    check(accepted.includes(value), `the state of ${node}`);
+    const isPart = value.includes("…") && accepted[0]!.includes(value.replaceAll("…", ""));
+    check(accepted.includes(value) || isPart, `the state of ${node}`);
   }
 }
 
