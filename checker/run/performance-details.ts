@@ -20,14 +20,11 @@ export interface LatencyValue {
   readonly hasFewSamples: boolean;
 }
 
-export const LATENCY_STATISTICS = ["p50", "p95", "p99", "max", "mean"] as const;
-export type LatencyStatistic = (typeof LATENCY_STATISTICS)[number];
-
 /** Percentiles, maximum and mean of the operations of one kind. */
 export type Latency = {
   /** Operations that succeeded or timed out. */
   readonly samples: number;
-} & { readonly [name in LatencyStatistic]: LatencyValue };
+} & { readonly [name in "p50" | "p95" | "p99" | "max" | "mean"]: LatencyValue };
 
 /** Of one kind of operation, in the whole main phase or in some periods of it. */
 export interface Figures {

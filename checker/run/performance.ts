@@ -66,7 +66,7 @@ export function selectOperations(history: History, kind: OperationKind, f?: stri
 }
 
 /** `during`: a kind of fault, "faults" for any, or "calm" for the time outside them. Ascending and disjoint. */
-export function findPeriods(history: History, during: string): readonly TimeRange[] {
+function findPeriods(history: History, during: string): readonly TimeRange[] {
   const { span } = classifyOperations(history);
   if (span === null) return [];
   const faults = mergeRanges(listFaults(history).filter(({ f }) => [f, "faults", "calm"].includes(during)));

@@ -40,22 +40,14 @@ export function createLimitChecker(text: string): Checker {
 
 function measureLimit(limit: Limit, history: History, verdict: Findings): LimitResult {
   const { metric } = limit;
-  switch (metric) {
-    case "converges within":
-      return measureConvergence(limit, verdict);
-    case "lost writes":
-      return compare(limit, countLostWrites(limit, verdict));
-    case "stale reads":
-    case "inversions":
-    case "staleness": {
-      const { fresh } = readCheckerDetails(verdict);
-      if (fresh === null || fresh.reads === 0) return undecided("no read could be judged");
-      const count = metric === "inversions" ? fresh.inversions : fresh.stale;
-      return compare(limit, metric === "staleness" ? (fresh.staleForMs?.max ?? 0) : count / fresh.reads);
-    }
-    default:
-      return measureEachKind({ ...limit, metric }, history);
-  }
+  if (metric === "converges within") return measureConvergence(limit, verdict);
+  if (metric === "lost writes") return compare(limit, countLostWrites(limit, verdict));
+  if (metric !== "stale reads" && metric !== "inversions" && metric !== "staleness")
+    return measureEachKind({ ...limit, metric }, history);
+  const { fresh } = readCheckerDetails(verdict);
+  if (fresh === null || fresh.reads === 0) return undecided("no read could be judged");
+  const count = metric === "inversions" ? fresh.inversions : fresh.stale;
+  return compare(limit, metric === "staleness" ? (fresh.staleForMs?.max ?? 0) : count / fresh.reads);
 }
 
 const undecided = (explanation: string): LimitResult => ({ holds: null, value: null, explanation });
