@@ -326,7 +326,12 @@ export function recountFigures(dir: string): readonly string[] {
 
   const terminal = squeeze(formatSummary(verdict, [], { colour: false, columns: 100 }));
   const body = read("report.html").replace(/<(script|style)[^]*?<\/\1>/g, "");
-  const page = squeeze(body.replace(/<[^>]*>/g, " ").replace(/&gt;|&#62;/g, ">"));
+  const page = squeeze(
+    body
+      .replace(/<[^>]*>/g, " ")
+      .replace(/&gt;|&#62;/g, ">")
+      .replace(/&lt;|&#60;/g, "<"),
+  );
   const expectRow = (...cells: readonly string[]): void => expect(page, dir).toContain(squeeze(` ${cells.join(" ")} `));
   const found: string[] = [];
   for (const kind of KINDS) {
