@@ -133,7 +133,8 @@ export function describeFaultsAround(
   { suspect = null, since }: { readonly suspect?: string | null; readonly since?: number } = {},
 ): Sentence {
   if (operations.length === 0) return [];
-  const from = since ?? Math.min(...operations.map(({ invoked }) => invoked));
+  const first = Math.min(...operations.map(({ invoked }) => invoked));
+  const from = since ?? first;
   const last = Math.max(...operations.map(({ invoked }) => invoked));
   const until = Math.max(...operations.map(({ invoked, completed }) => completed ?? invoked));
   const nodes = [...new Set([suspect, ...operations.map(({ node }) => node)].filter((node) => node !== null))];
@@ -146,15 +147,21 @@ export function describeFaultsAround(
     const node = linkOf(fault)?.to ?? hitBy(fault);
     return node === undefined ? 2 : node === suspect ? 0 : 1;
   };
+  const findEnd = ({ end }: RecordedFault): number => Math.min(end?.index ?? until, until);
   const ranked = faults
-    .filter((fault) => isEffective(fault) && fault.begin.index < until && (fault.end?.index ?? until) > from)
+    .filter((fault) => isEffective(fault) && fault.begin.index < until && findEnd(fault) > from)
     // A wrong answer follows its cause closely. Without one, the first operation is the one that suffered.
-    .sort((a, b) => rankOf(a) - rankOf(b) || (suspect === null ? 1 : -1) * (a.begin.index - b.begin.index));
+    .sort(
+      (a, b) =>
+        rankOf(a) - rankOf(b) ||
+        (suspect === null ? a.begin.index - b.begin.index : findEnd(b) - findEnd(a) || b.begin.index - a.begin.index),
+    );
   // Faults of other nodes matter only if there is nothing else.
   const named = ranked.filter((fault, i) => i === 0 || (i < NAMED_MAX && rankOf(fault) < 2));
   return named.flatMap((fault, i): Sentence => {
     const subject = [i === 0 ? "" : " ", faultPhrase(fault, true)];
-    const when = fault.begin.index < last && (fault.end?.index ?? until) >= last ? "at the time" : "in between";
+    const isActive = fault.begin.index < last && findEnd(fault) >= last;
+    const when = isActive ? "at the time" : findEnd(fault) < first ? "earlier" : "in between";
     const [link, node] = [linkOf(fault), hitBy(fault)];
     if (link !== undefined)
       return [...subject, " cut the link from ", nodePhrase(link.from), " to ", nodePhrase(link.to), ` ${when}.`];

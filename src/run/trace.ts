@@ -95,7 +95,8 @@ const WRITES_MAX = 3;
 /** Replication may come this long after an operation, ns. */
 const MARGIN = 1e9;
 const KEY_LINES_MAX = 30;
-const OTHER_LINES_MAX = 15;
+/** For each node. */
+const OTHER_LINES_MAX = 8;
 const LINE_LENGTH = 300;
 
 /**
@@ -142,14 +143,19 @@ export function traceViolation(
       .slice(0, count)
       .map(({ line }) => line);
   const nodes = new Set([...operations.flatMap(({ node }) => node ?? []), ...sent.map(({ node }) => node)]);
-  const isAbout = ({ source, text }: TraceLine): boolean =>
-    nodes.has(source.slice(0, source.lastIndexOf(".log:"))) && (key === null || !text.includes(keyPrefix));
+  const isAbout = ({ source, text }: TraceLine, node: string): boolean =>
+    source.startsWith(`${node}.log:`) && (key === null || !text.includes(keyPrefix));
   const chosen = new Set([
     ...chooseClosest(
       meanwhile.filter(({ text }) => key !== null && findKey(text, key).length > 1),
       KEY_LINES_MAX,
     ),
-    ...chooseClosest(meanwhile.filter(isAbout), OTHER_LINES_MAX),
+    ...[...nodes].flatMap((node) =>
+      chooseClosest(
+        meanwhile.filter((line) => isAbout(line, node)),
+        OTHER_LINES_MAX,
+      ),
+    ),
   ]);
   const logged = meanwhile
     .filter((line) => chosen.has(line))

@@ -56,7 +56,7 @@ test("a trace has the requests of the operations, lines with the key, and other 
 test("of many lines, those closest to an operation are kept", () => {
   const logs = Array.from({ length: 500 }, (_, i) => log(100 + i, "a", `line ${i}`));
   const { lines } = traceViolation(violation, { exchanges: [], logs }, source);
-  expect(lines.map(({ text }) => text)).toEqual(Array.from({ length: 15 }, (_, i) => `line ${i}`));
+  expect(lines.map(({ text }) => text)).toEqual(Array.from({ length: 8 }, (_, i) => `line ${i}`));
 });
 
 test("log lines get their number and the time at which they appeared", async () => {
