@@ -41,7 +41,7 @@ const UNKNOWN_ADDRESS: Address = { host: "127.0.0.1", port: 0 };
 /** What data centres need of the network. */
 const DISTANCE: Fault = { f: "delay", links: [], latencyMs: 0 };
 
-/** How long a node waits for those in its `soonAfter`. */
+/** How long a node waits for those in its `soonAfter`, and until it can join those in its `after`. */
 const HEAD_START_MS = 5_000;
 
 export interface ClusterOptions {
@@ -214,12 +214,20 @@ export class Cluster implements TestCluster {
       const headStarts = soonAfter
         .map(start)
         .map(({ begun, ready }) => Promise.race([ready, begun.then(() => sleep(HEAD_START_MS, null, { ref: false }))]));
-      const begun = Promise.all([...after.map((other) => start(other).ready), ...headStarts]);
+      const earlier = after.map((other) => start(other).ready.then(() => this.#awaitJoinable(other)));
+      const begun = Promise.all([...earlier, ...headStarts]);
       const ready = begun.then(() => (this.#stopped === null ? node.startFirst() : undefined));
       starts.set(name, { begun, ready });
       return { begun, ready };
     };
     await Promise.all(this.#all.map(({ name }) => start(name).ready));
+  }
+
+  /** A node that joins another one may ask only once, and needs a leader there. */
+  async #awaitJoinable(node: string): Promise<void> {
+    const ask = async (): Promise<true | null> =>
+      this.#stopped !== null || (await this.#program.isJoinable?.(this.endpointOf(node))) !== false ? true : null;
+    await poll(HEAD_START_MS, ask, REAL_TIME, 100);
   }
 
   async #awaitFormed(): Promise<void> {

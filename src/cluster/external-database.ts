@@ -10,7 +10,9 @@ import {
   type NamedAddress,
   type NodeSpec,
   type ReadyCheck,
+  OWN_PREFIX,
 } from "../client/database.js";
+import { createHttpClient } from "../client/http-client.js";
 import { resolveLaunchCommand, resolveNode } from "../client/nodes.js";
 import { runForeignCode } from "../client/foreign-code.js";
 import { findFreePorts } from "./free-ports.js";
@@ -75,6 +77,15 @@ export function createExternalProgram({
       const { role, port, ready } = resolveNode(database, name);
       const listens = role !== "helper" || (port ?? ready) !== undefined;
       return !listens || isReady(ready ?? "tcp", nodeAddress, timeoutMs);
+    },
+    isJoinable: async (at) => {
+      const { role = "replica", container } = resolveNode(database, at.name);
+      // Compose does not wait for that either.
+      if (database.http === undefined || role !== "replica" || container !== undefined) return true;
+      const client = createHttpClient(database.http, at);
+      const write = () =>
+        client.write(`${OWN_PREFIX}start`, 1, { signal: AbortSignal.timeout(FORMED_REQUEST_TIMEOUT_MS) });
+      return answersTrue(() => write().then(() => true), FORMED_REQUEST_TIMEOUT_MS).finally(() => client.close());
     },
     ports: async (count) => {
       const { ports: names = [] } = database;

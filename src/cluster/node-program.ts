@@ -1,7 +1,7 @@
 /** The interface between a cluster and the program that its nodes run. */
 
 import type { Framing, System } from "../../nemesis/index.js";
-import type { Address } from "../core/endpoint.js";
+import type { Address, Endpoint } from "../core/endpoint.js";
 import type { DatabaseDefinition, LaunchCommand, NodeSpec } from "../client/database.js";
 import type { NodeDefinition } from "../client/nodes.js";
 import type { NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
@@ -40,6 +40,8 @@ export interface NodeProgram {
   /** Finds the current leader among the running nodes; null: the program has no leader, or cannot report it. */
   readonly leader: ((up: readonly RunningNode[]) => Promise<string | null>) | null;
   readonly maintain?: System["maintain"];
+  /** Whether others can join this node, which is ready. Never rejects. Default: always. */
+  isJoinable?(node: Endpoint): Promise<boolean>;
   /** Whether the nodes have formed a cluster. Never rejects. Default: as soon as all of them are ready. */
   isFormed?(): Promise<boolean>;
   /** Called once, when the cluster has formed for the first time. */
