@@ -21,16 +21,16 @@ export {
   type ReadyCheck,
   runSteps,
   type TransactionAccess,
-} from "./client/database.js";
-export type { Container } from "./client/container.js";
-export type { LaunchTemplate, NodeDefinition } from "./client/nodes.js";
+} from "./definition/database.js";
+export type { Container } from "./definition/container.js";
+export type { LaunchTemplate, NodeDefinition } from "./definition/nodes.js";
 export type { Endpoint } from "./core/endpoint.js";
-export type { HttpRequest, HttpTemplate, ReplyPattern } from "./client/http-template.js";
+export type { HttpRequest, HttpTemplate, ReplyPattern } from "./definition/http-template.js";
 export type { TxnStep } from "./workload/txn.js";
 export { defineConfig, type SuiteDefinition, type SuiteFlags, type TestDefinition } from "./suite/definition.js";
 export type { RunConfig } from "./config/config.js";
 export type { TestOptions } from "./config/run-options.js";
-export type { CustomOperation } from "./client/database-client.js";
+export type { CustomOperation } from "./definition/database-client.js";
 export { UsageError } from "./core/usage-error.js";
 export type { RunObserver } from "./run/observer.js";
 export type { RunResult } from "./run/run.js";

@@ -2,7 +2,7 @@ import { defineConfig, defineProject } from "vitest/config";
 
 export const UNIT_TESTS = [
   "test/{checker,config,workload}/**/*.test.ts",
-  "test/client/outcome.test.ts",
+  "test/core/outcome.test.ts",
   "test/nemesis/schedule/**/*.test.ts",
   "test/replica/conformance.test.ts",
   "test/replica/{hunt,protocol,quorum}/**/*.test.ts",

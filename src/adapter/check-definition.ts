@@ -2,9 +2,9 @@
 
 import type { NodeExit } from "../../checker/run/run-record.js";
 import type { Endpoint } from "../core/endpoint.js";
-import type { DatabaseDefinition } from "../client/database.js";
-import { findNodeAt } from "../client/nodes.js";
-import type { TestCluster } from "../client/test-cluster.js";
+import type { DatabaseDefinition } from "../definition/database.js";
+import { findNodeAt } from "../definition/nodes.js";
+import type { TestCluster } from "../core/test-cluster.js";
 import type { ChosenDatabase } from "../config/external-test.js";
 import { PROBE_PREFIX } from "../run/await-replicas.js";
 import type { StartContext } from "../run/database.js";

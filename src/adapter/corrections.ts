@@ -13,7 +13,7 @@ import {
   type ParsedReply,
   PLACEHOLDER,
   type ReplyPattern,
-} from "../client/http-template.js";
+} from "../definition/http-template.js";
 
 /** What is wrong with a definition. */
 export interface Mistake {

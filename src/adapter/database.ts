@@ -1,18 +1,19 @@
 /** The `Database` of a definition: one that kvtest knows, or a user's. kvtest starts it, or attaches to a running cluster. */
 
 import { guaranteeAll, type Guarantees } from "../config/guarantees.js";
-import { AdapterClient } from "../client/adapter-client.js";
-import { type ChosenPrograms, choosePrograms } from "../client/choose-programs.js";
-import { createDatabaseClient, type DatabaseDefinition, supportsOperation } from "../client/database.js";
-import { readVersion } from "../client/installed-program.js";
-import { AttachedCluster, removeOwnKeys } from "../cluster/attached-cluster.js";
-import { Cluster } from "../cluster/cluster.js";
+import { AdapterClient } from "./adapter-client.js";
+import { type ChosenPrograms, choosePrograms } from "./choose-programs.js";
+import { createDatabaseClient, type DatabaseDefinition, supportsOperation } from "../definition/database.js";
+import { readVersion } from "../definition/installed-program.js";
+import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
+import type { Cluster } from "../cluster/cluster.js";
 import { DEFAULT_EXTERNAL_NETWORK } from "../cluster/private-network.js";
 import { type ChosenDatabase, parseTestFlags } from "../config/external-test.js";
 import type { ClusterClients, Database, StartContext } from "../run/database.js";
 import { describePlacement } from "../run/placement.js";
 import { checkDefinition, findEndpoint } from "./check-definition.js";
 import { routeClients } from "./routing.js";
+import { startExternalCluster } from "./cluster.js";
 
 /** `cwd`: where nodes and client programs start, unless the definition says otherwise. */
 export function createExternalDatabase(chosen: ChosenDatabase, cwd: string): Database {
@@ -41,7 +42,7 @@ export function createExternalDatabase(chosen: ChosenDatabase, cwd: string): Dat
       const { definition } = await findPrograms();
       const { nodes, seed } = context.test;
       const cluster = await (definition.attach === undefined
-        ? Cluster.start({ ...describePlacement(context), seed, database: definition, cwd })
+        ? startExternalCluster({ ...describePlacement(context), seed, database: definition, cwd })
         : AttachedCluster.open(nodes, definition));
       try {
         const { writers, unreadable, exits } = await checkDefinition(cluster, { ...chosen, definition }, context);

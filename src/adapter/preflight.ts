@@ -9,9 +9,9 @@ import { stringify } from "yaml";
 import { isObject, type Json, sameJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { Endpoint } from "../core/endpoint.js";
-import { type DatabaseDefinition, DefiniteError, type OperationOptions } from "../client/database.js";
-import type { Exchange } from "../client/database-client.js";
-import { createHttpClient, type FindEndpoint, type HttpClient } from "../client/http-client.js";
+import { type DatabaseDefinition, DefiniteError, type OperationOptions } from "../definition/database.js";
+import type { Exchange } from "../definition/database-client.js";
+import { createHttpClient, type FindEndpoint, type HttpClient } from "../definition/http-client.js";
 import {
   formatExchange,
   type HttpTemplate,
@@ -20,7 +20,7 @@ import {
   type ParsedReply,
   parseReply,
   shorten,
-} from "../client/http-template.js";
+} from "../definition/http-template.js";
 import type { DatabaseSource } from "../config/external-test.js";
 import { UsageError } from "../core/usage-error.js";
 import { describeAbsence, findTemplateMistake, findValue, listWriteVariants, type Mistake } from "./corrections.js";

@@ -1,7 +1,7 @@
 /** Sends reads and writes to the nodes that accept them. */
 
-import type { Client, Completion } from "../client/client.js";
-import { type DatabaseDefinition, supportsOperation } from "../client/database.js";
+import type { Client, Completion } from "../core/client.js";
+import { type DatabaseDefinition, supportsOperation } from "../definition/database.js";
 import type { TestConfig } from "../config/config.js";
 import { PROBE_PREFIX } from "../run/await-replicas.js";
 import type { ClusterClients } from "../run/database.js";

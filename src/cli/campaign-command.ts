@@ -32,7 +32,7 @@ import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options
 import { readProgramState } from "../experiment/program-state.js";
 import type { Database } from "../run/database.js";
 import { hasCustomParts } from "../spec/test.js";
-import { quoteArgument } from "../client/quote-argument.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import { relativePath } from "./progress-text.js";
 import { requireResources } from "./requirements.js";
 import { handleShutdown } from "./signals.js";

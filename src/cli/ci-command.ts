@@ -16,7 +16,7 @@ import { EXIT, UsageError } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { handleShutdown } from "./signals.js";
 import { readRecordedTest, resolveFaultSchedule } from "../spec/faults.js";
-import { quoteArgument } from "../client/quote-argument.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import { likeCommand } from "./repeat-command.js";
 import { requireResources } from "./requirements.js";
 import { ProgressLine } from "./progress-line.js";

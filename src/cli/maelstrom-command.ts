@@ -24,7 +24,7 @@ import { EXIT, exitCodeOf, UsageError } from "./exit.js";
 import { toKebabCase } from "../../checker/base/text.js";
 import { listGivenOptions } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
-import { quoteArgument } from "../client/quote-argument.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import { handleShutdown } from "./signals.js";
 
 interface Flags extends MaelstromFlags {

@@ -3,8 +3,8 @@
 import { once } from "node:events";
 import { constants } from "node:os";
 import { canMount } from "../../nemesis/host/privileges.js";
-import { exportChoices } from "../client/choose-programs.js";
-import type { DatabaseDefinition } from "../client/database.js";
+import { exportChoices } from "../adapter/choose-programs.js";
+import type { DatabaseDefinition } from "../definition/database.js";
 import {
   findObstacle,
   HAS_PRIVATE_NETWORK,

@@ -2,8 +2,8 @@
 
 import type { SuiteTestReference } from "../config/config.js";
 import type { RunFlags } from "../config/flags.js";
-import { HIDDEN } from "../client/secrets.js";
-import { quoteArgument } from "../client/quote-argument.js";
+import { HIDDEN } from "../core/secrets.js";
+import { quoteArgument } from "../core/quote-argument.js";
 
 /** The arguments of `kvtest run`, and the seed if it was drawn. Without the commands for nodes, where any word may be a password. */
 export function repeatCommand(argv: readonly string[], seed: number): string {

@@ -1,9 +1,9 @@
 /** Checks that this machine has what a test needs, before anything starts. */
 
 import { existsSync, readFileSync } from "node:fs";
-import { choosePrograms } from "../client/choose-programs.js";
-import { ProgramError } from "../client/installed-program.js";
-import { hideSecrets } from "../client/secrets.js";
+import { choosePrograms } from "../adapter/choose-programs.js";
+import { ProgramError } from "../definition/installed-program.js";
+import { hideSecrets } from "../core/secrets.js";
 import { HAS_PRIVATE_NETWORK } from "../cluster/private-network.js";
 import type { TestConfig } from "../config/flags.js";
 import { UsageError } from "./exit.js";

@@ -20,7 +20,7 @@ import { isRegister } from "../workload/workload.js";
 import { EXIT, UsageError } from "./exit.js";
 import { requireResources } from "./requirements.js";
 import { handleShutdown, type Shutdown } from "./signals.js";
-import { quoteArgument } from "../client/quote-argument.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import { likeCommand } from "./repeat-command.js";
 import { hasCustomParts } from "../spec/test.js";
 import { type InvalidRun, shrinkInvalidRun, type ShrinkResult, TRIES } from "../experiment/shrink-run.js";

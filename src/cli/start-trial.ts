@@ -1,6 +1,6 @@
 /** What `kvtest doctor` and `kvtest init` do around a cluster that they only try out. */
 
-import type { DatabaseDefinition } from "../client/database.js";
+import type { DatabaseDefinition } from "../definition/database.js";
 import type { RunFlags } from "../config/flags.js";
 import { type Trial, tryDatabase } from "../doctor/try-database.js";
 import { planTest, type TestSource } from "../spec/test.js";

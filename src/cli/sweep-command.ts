@@ -49,7 +49,7 @@ import { EXIT, exitCodeOf, UsageError } from "./exit.js";
 import { SETTING_NAMES } from "../config/protocol-flags.js";
 import { REFERENCE_DB } from "../config/external-test.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
-import { quoteArgument } from "../client/quote-argument.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import {
   type Databases,
   addSweptOptions,

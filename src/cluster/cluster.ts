@@ -20,23 +20,19 @@ import {
   type Target,
 } from "../../nemesis/index.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
-import type { DatabaseDefinition, NodeSpec } from "../client/database.js";
-import { listNodes as listByRole } from "../client/nodes.js";
-import type { TestCluster } from "../client/test-cluster.js";
+import type { NodeSpec } from "../definition/database.js";
+import type { TestCluster } from "../core/test-cluster.js";
 import { type DatacenterConfig, distanceBetween } from "../config/datacenters.js";
 import type { NodeHardware } from "./node-hardware.js";
 import { type Host, openLocalHost } from "./local-host.js";
 import { ClusterNode, NodeStartError } from "./node.js";
-import { createExternalProgram } from "./external-database.js";
 import type { NodeProgram, RunningNode } from "./node-program.js";
-import type { NetworkKind } from "../client/network.js";
-import { createHostProgram } from "./host-program.js";
+import type { NetworkKind } from "../core/network.js";
 import type { RemoteHost } from "./remote-host.js";
 import { openClusterNetwork, type ClusterNetwork } from "./network.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 
 const REMOVED = "it was removed from the cluster";
-const UNKNOWN_ADDRESS: Address = { host: "127.0.0.1", port: 0 };
 
 /** What data centres need of the network. */
 const DISTANCE: Fault = { f: "delay", links: [], latencyMs: 0 };
@@ -60,15 +56,6 @@ export interface ClusterOptions {
   readonly faults?: readonly Fault[];
   /** Default: all nodes are in one data centre. */
   readonly datacenters?: DatacenterConfig;
-}
-
-/** A cluster of an external database. */
-export interface ExternalClusterOptions extends ClusterOptions {
-  readonly database: DatabaseDefinition;
-  /** Working directory of the nodes, unless the database definition has one. */
-  readonly cwd: string;
-  /** Determines how files are damaged. */
-  readonly seed: number;
 }
 
 export class Cluster implements TestCluster {
@@ -98,38 +85,8 @@ export class Cluster implements TestCluster {
     this.#program = program;
   }
 
-  static start(given: ExternalClusterOptions): Promise<Cluster> {
-    const options = { ...given, nodes: [...given.nodes, ...listByRole(given.database, "helper", "task")] };
-    const hosts = listHosts(options);
-    let cluster: Cluster | null = null;
-    const addresses = () =>
-      cluster?.nodes.map(({ name }) => ({ name, ...(cluster?.directAddressOf(name) ?? UNKNOWN_ADDRESS) }));
-    const { database, cwd, dir, seed, faults = [] } = options;
-    const program = createExternalProgram({
-      database,
-      nodes: options.nodes,
-      cwd,
-      dir,
-      seed,
-      faultKinds: new Set(faults.map(({ f }) => f)),
-      addresses: () => addresses() ?? [],
-    });
-    const adapted =
-      options.hosts === undefined
-        ? program
-        : createHostProgram(program, { hosts: options.hosts, cwd, files: database.files });
-    return Cluster.launch(options, hosts, adapted, (onCreated) => {
-      cluster = onCreated;
-    }).catch((error: unknown) => {
-      if (error instanceof NodeStartError && options.network === "namespaces" && database.network === undefined)
-        error.message +=
-          "\n  every node has a private network; --network links is for nodes that need that of this machine";
-      throw error;
-    });
-  }
-
   /** Starts each node as soon as it may. Resolves when all are ready. If one fails, stops all of them and throws. */
-  static async launch(
+  static async start(
     options: ClusterOptions,
     hosts: readonly Host[],
     program: NodeProgram,

@@ -22,8 +22,8 @@ import {
 import { canMount } from "../../nemesis/host/privileges.js";
 import { HostError } from "./host-error.js";
 import type { Address } from "../core/endpoint.js";
-import type { HardwareFaultConfig, LaunchCommand, NodeSpec, Probe } from "../client/database.js";
-import { readProbe } from "../client/probe.js";
+import type { HardwareFaultConfig, LaunchCommand, NodeSpec, Probe } from "../definition/database.js";
+import { readProbe } from "../definition/probe.js";
 import type { HardwareFaults, NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
 
 export interface ExternalHardwareOptions extends NodeHardwareOptions {

@@ -16,7 +16,7 @@ import { HostError } from "./host-error.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { listensAt, listSockets, readSocketTable } from "../../nemesis/host/sockets.js";
 import type { Address } from "../core/endpoint.js";
-import type { LaunchCommand } from "../client/database.js";
+import type { LaunchCommand } from "../definition/database.js";
 import { Guardian } from "./guardian.js";
 import { createReferenceHardware, type ReferenceHardware } from "./reference-hardware.js";
 import { prepareWithoutRoot } from "./without-root.js";

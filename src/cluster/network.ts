@@ -15,8 +15,8 @@ import {
 import type { Address } from "../core/endpoint.js";
 import { USER_ID } from "../../nemesis/host/privileges.js";
 import { formatAdmissionRules } from "../../nemesis/network/firewall.js";
-import type { DatabaseDefinition } from "../client/database.js";
-import type { NetworkKind } from "../client/network.js";
+import type { DatabaseDefinition } from "../definition/database.js";
+import type { NetworkKind } from "../core/network.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { HostError } from "./host-error.js";
 import type { NodePlacement } from "./local-host.js";

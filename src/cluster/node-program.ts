@@ -2,8 +2,8 @@
 
 import type { Framing, System } from "../../nemesis/index.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
-import type { DatabaseDefinition, LaunchCommand, NodeSpec } from "../client/database.js";
-import type { NodeDefinition } from "../client/nodes.js";
+import type { DatabaseDefinition, LaunchCommand, NodeSpec } from "../definition/database.js";
+import type { NodeDefinition } from "../definition/nodes.js";
 import type { NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
 import type { NodeLaunch, ReadyLine } from "./local-host.js";
 

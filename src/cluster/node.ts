@@ -4,9 +4,9 @@ import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from "
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ProcessState, ProcessTarget } from "../../nemesis/index.js";
 import type { Address } from "../core/endpoint.js";
-import { hideSecrets } from "../client/secrets.js";
-import { findMissingDependency } from "../client/container.js";
-import type { NodeSpec } from "../client/database.js";
+import { hideSecrets } from "../core/secrets.js";
+import { findMissingDependency } from "../definition/container.js";
+import type { NodeSpec } from "../definition/database.js";
 import type { ReadyLine } from "./local-host.js";
 import { formatLastOutput, formatListeners } from "./explain-not-ready.js";
 import type { NodeHardware } from "./node-hardware.js";

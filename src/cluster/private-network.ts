@@ -10,7 +10,7 @@ import { addHosts, explainNoSandbox, listUserOptions } from "../../nemesis/host/
 import { findExecutable, runSystemTool } from "../../nemesis/index.js";
 import { ALLOW_TRANSLATION, NAMESPACE_PROGRAMS, privateHostOf } from "../../nemesis/network/namespaces.js";
 import { errorMessage } from "../../checker/base/text.js";
-import type { NetworkKind } from "../client/network.js";
+import type { NetworkKind } from "../core/network.js";
 import { NODES_MAX } from "../config/flags.js";
 
 /** The number of the process that waits outside. Children inherit it, but they have another parent. */

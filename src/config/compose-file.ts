@@ -7,7 +7,7 @@ import { parseEnv } from "node:util";
 import { parse } from "yaml";
 import * as z from "zod";
 import { isObject } from "../../checker/base/json.js";
-import { expandVariables } from "../client/variables.js";
+import { expandVariables } from "../definition/variables.js";
 
 type Variables = { readonly [name: string]: string };
 type LookUp = (name: string) => string | undefined;

@@ -4,10 +4,10 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { split } from "shlex";
 import { errorMessage } from "../../checker/base/text.js";
-import type { Container } from "../client/container.js";
-import { readDockerfile, readTcpPorts, type Stage } from "../client/dockerfile.js";
-import { escapeBraces, type NodeDefinition, type NodeRole } from "../client/nodes.js";
-import { expandVariables } from "../client/variables.js";
+import type { Container } from "../definition/container.js";
+import { readDockerfile, readTcpPorts, type Stage } from "../definition/dockerfile.js";
+import { escapeBraces, type NodeDefinition, type NodeRole } from "../definition/nodes.js";
+import { expandVariables } from "../definition/variables.js";
 import { UsageError } from "../core/usage-error.js";
 import { type ComposeFile, readComposeFile, type Service } from "./compose-file.js";
 

@@ -6,9 +6,9 @@ import type { PartitionShape } from "../../nemesis/schedule/grudge.js";
 import type { SwarmChoice } from "../../nemesis/schedule/schedule.js";
 import type { FaultParams } from "../../nemesis/schedule/field.js";
 import type { ScheduleOptions } from "../../nemesis/schedule/schedule-options.js";
-import type { NodeAction } from "../client/database.js";
+import type { NodeAction } from "../definition/database.js";
 import type { DatacenterConfig } from "./datacenters.js";
-import type { NetworkKind } from "../client/network.js";
+import type { NetworkKind } from "../core/network.js";
 import type { Isolation, ProtocolConfig } from "../replica/protocol/wire.js";
 import type { WorkloadConfig } from "../workload/workload.js";
 

@@ -1,12 +1,12 @@
 /** Validates definitions of databases that come from a file. The signatures of functions are checked by the compiler only. */
 
 import * as z from "zod";
-import { type ConfigurableDatabase, type DatabaseDefinition, NODE_ACTIONS } from "../client/database.js";
-import { CLIENT_OPERATIONS } from "../client/program-client.js";
-import { explainDaemonClient, NODE_ROLES } from "../client/nodes.js";
+import { type ConfigurableDatabase, type DatabaseDefinition, NODE_ACTIONS } from "../definition/database.js";
+import { CLIENT_OPERATIONS } from "../definition/program-client.js";
+import { explainDaemonClient, NODE_ROLES } from "../definition/nodes.js";
 import { NODE_NAME } from "../../nemesis/system.js";
 import { RESERVED } from "./node-definitions.js";
-import { NETWORKS } from "../client/network.js";
+import { NETWORKS } from "../core/network.js";
 import { WORKLOAD_NAMES } from "../workload/workload.js";
 import { NODES_MAX, type ParseResult } from "./flags.js";
 

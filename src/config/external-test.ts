@@ -6,9 +6,9 @@ import {
   type DatabaseDefinition,
   NODE_ACTIONS,
   supportsOperation,
-} from "../client/database.js";
-import { hasContainers, listNodes, resolveNode } from "../client/nodes.js";
-import { hideSecrets } from "../client/secrets.js";
+} from "../definition/database.js";
+import { hasContainers, listNodes, resolveNode } from "../definition/nodes.js";
+import { hideSecrets } from "../core/secrets.js";
 import { expandDefinition, findNodeProblems, needsNamespaces } from "./node-definitions.js";
 import { CYCLE_WORKLOADS } from "../workload/cycles.js";
 import { isRegister, WORKLOAD_NAMES, type WorkloadName } from "../workload/workload.js";

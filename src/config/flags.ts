@@ -1,7 +1,7 @@
 /** Parses the flags of `kvtest run` and `kvtest cluster start` into a configuration, or returns all problems at once. */
 
 import type { ProtocolConfig } from "../replica/protocol/wire.js";
-import type { NetworkKind } from "../client/network.js";
+import type { NetworkKind } from "../core/network.js";
 import type { RunConfig, TestConfig } from "./config.js";
 import { DATACENTER_OPTIONS, readDatacenterFlags } from "./datacenters.js";
 import { readNemesisFlags, type NemesisFlags } from "./nemesis-flags.js";

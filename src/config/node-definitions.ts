@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { errorMessage } from "../../checker/base/text.js";
-import type { DatabaseDefinition, NodeSpec } from "../client/database.js";
+import type { DatabaseDefinition, NodeSpec } from "../definition/database.js";
 import {
   fillLaunchTemplate,
   hasContainers,
@@ -11,8 +11,8 @@ import {
   mergeNodes,
   type NodeDefinition,
   resolveNode,
-} from "../client/nodes.js";
-import { addSecrets } from "../client/secrets.js";
+} from "../definition/nodes.js";
+import { addSecrets } from "../core/secrets.js";
 import { translateCompose } from "./compose.js";
 import type { ParseResult } from "./flags.js";
 import { invalidValue } from "./invalid-value.js";

@@ -1,7 +1,7 @@
 /** What kvtest knows about a database that it can test without a definition from the user. */
 
 import { randomBytes } from "node:crypto";
-import type { ConfigurableDatabase, LaunchCommand } from "../client/database.js";
+import type { ConfigurableDatabase, LaunchCommand } from "../definition/database.js";
 
 export interface BuiltInDatabase extends ConfigurableDatabase {
   /** What kvtest has found. `test/soak/databases.soak.ts` repeats these runs and updates the table in README.md. */

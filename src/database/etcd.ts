@@ -1,7 +1,7 @@
 /** etcd, over its JSON gateway. */
 
 import type { Json } from "../../checker/history/event.js";
-import { applySteps, type DatabaseClient, DefiniteError, type NamedAddress } from "../client/database.js";
+import { applySteps, type DatabaseClient, DefiniteError, type NamedAddress } from "../definition/database.js";
 import { type BuiltInDatabase, RUN_FLAGS } from "./built-in.js";
 
 const PEER_PORT = 2380;

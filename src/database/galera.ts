@@ -1,7 +1,7 @@
 /** MariaDB with Galera: every node takes writes. */
 
-import type { DatabaseDefinition, NamedAddress, NodeSpec } from "../client/database.js";
-import { findProgram } from "../client/installed-program.js";
+import type { DatabaseDefinition, NamedAddress, NodeSpec } from "../definition/database.js";
+import { findProgram } from "../definition/installed-program.js";
 import { type BuiltInDatabase, RUN_FLAGS, runScript } from "./built-in.js";
 import { MARIADB_DIALECT, openMariadbSession } from "./mariadb-session.js";
 import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";

@@ -2,7 +2,7 @@
 
 import { errorMessage } from "../../checker/base/text.js";
 import type { Connection, ResultSetHeader } from "mysql2/promise";
-import { DefiniteError, type DefiniteErrorName } from "../client/database.js";
+import { DefiniteError, type DefiniteErrorName } from "../definition/database.js";
 import type { SqlDialect, SqlSession } from "./sql-client.js";
 
 /** Exists after the installation. */

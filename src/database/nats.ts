@@ -11,7 +11,7 @@ import {
   type LaunchCommand,
   type NamedAddress,
   type NodeSpec,
-} from "../client/database.js";
+} from "../definition/database.js";
 import { type BuiltInDatabase, RUN_FLAGS } from "./built-in.js";
 import { ReusedConnection } from "./reused-connection.js";
 

@@ -2,8 +2,8 @@
 
 import { realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { DatabaseDefinition, LaunchCommand, NamedAddress, NodeSpec } from "../client/database.js";
-import { findProgram } from "../client/installed-program.js";
+import type { DatabaseDefinition, LaunchCommand, NamedAddress, NodeSpec } from "../definition/database.js";
+import { findProgram } from "../definition/installed-program.js";
 import { type BuiltInDatabase, RUN_FLAGS, runScript } from "./built-in.js";
 import { ISOLATION, promisesOf, vacuum, SERVER_OPTIONS } from "./postgres.js";
 import { LOGIN, openPostgresSession, POSTGRES_DIALECT } from "./postgres-session.js";

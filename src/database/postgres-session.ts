@@ -3,7 +3,7 @@
 import { errorMessage } from "../../checker/base/text.js";
 import type { Duplex } from "node:stream";
 import type { Client, QueryResult } from "pg";
-import { DefiniteError, type DefiniteErrorName } from "../client/database.js";
+import { DefiniteError, type DefiniteErrorName } from "../definition/database.js";
 import type { SqlDialect, SqlSession } from "./sql-client.js";
 
 /** The superuser and default database of an installation. */

@@ -1,9 +1,9 @@
 /** PostgreSQL: one server, or a fixed primary with streaming replicas. */
 
 import type { Address } from "../core/endpoint.js";
-import type { DatabaseDefinition, NamedAddress, NodeSpec, Promises } from "../client/database.js";
-import { findProgram } from "../client/installed-program.js";
-import { quoteArgument } from "../client/quote-argument.js";
+import type { DatabaseDefinition, NamedAddress, NodeSpec, Promises } from "../definition/database.js";
+import { findProgram } from "../definition/installed-program.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import { type BuiltInDatabase, Password, RUN_FLAGS, runScript } from "./built-in.js";
 import { LOGIN, openPostgresSession, POSTGRES_DIALECT } from "./postgres-session.js";
 import { CREATE_TABLE, createSqlClient, removeRows, type SqlSession, TABLE } from "./sql-client.js";

@@ -12,8 +12,8 @@ import {
   type NamedAddress,
   type NodeSpec,
   OWN_PREFIX,
-} from "../client/database.js";
-import { findProgram } from "../client/installed-program.js";
+} from "../definition/database.js";
+import { findProgram } from "../definition/installed-program.js";
 import type { BuiltInDatabase } from "./built-in.js";
 import { ReusedConnection } from "./reused-connection.js";
 

@@ -2,7 +2,7 @@
 
 import { errorMessage } from "../../checker/base/text.js";
 import type { Duplex } from "node:stream";
-import { DefiniteError } from "../client/database.js";
+import { DefiniteError } from "../definition/database.js";
 
 export type RedisReply = string | number | null | Error | readonly RedisReply[];
 

@@ -15,7 +15,7 @@ import {
   type NamedAddress,
   type NodeSpec,
   type Promises,
-} from "../client/database.js";
+} from "../definition/database.js";
 import type { Address } from "../core/endpoint.js";
 import { isReadOnlyTxn, type TxnStep } from "../workload/txn.js";
 import { type BuiltInDatabase, Password, RUN_FLAGS } from "./built-in.js";

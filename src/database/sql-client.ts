@@ -8,7 +8,7 @@ import {
   type DefiniteErrorName,
   runSteps,
   type TransactionAccess,
-} from "../client/database.js";
+} from "../definition/database.js";
 import { isReadOnlyTxn } from "../workload/txn.js";
 import { ReusedConnection } from "./reused-connection.js";
 

@@ -2,7 +2,7 @@
 
 import type { Duplex } from "node:stream";
 import { errorMessage } from "../../checker/base/text.js";
-import { DefiniteError } from "../client/database.js";
+import { DefiniteError } from "../definition/database.js";
 
 const SESSION_TIMEOUT_MS = 10_000;
 const PING_XID = -2;

@@ -11,8 +11,8 @@ import {
   DefiniteError,
   type LaunchCommand,
   type NodeSpec,
-} from "../client/database.js";
-import { findProgram } from "../client/installed-program.js";
+} from "../definition/database.js";
+import { findProgram } from "../definition/installed-program.js";
 import { type BuiltInDatabase, RUN_FLAGS } from "./built-in.js";
 import { ReusedConnection } from "./reused-connection.js";
 import { ERRORS, type NodeData, ZooKeeperConnection, ZooKeeperError } from "./zookeeper-connection.js";

@@ -1,7 +1,7 @@
 /** Describes the databases that `--db` accepts. */
 
-import type { DatabaseDefinition } from "../client/database.js";
-import { readVersion } from "../client/installed-program.js";
+import type { DatabaseDefinition } from "../definition/database.js";
+import { readVersion } from "../definition/installed-program.js";
 import { WORKLOAD_NAMES } from "../workload/workload.js";
 import { listWorkloads } from "../config/external-test.js";
 import type { BuiltInDatabase } from "../database/built-in.js";

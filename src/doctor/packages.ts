@@ -1,7 +1,7 @@
 /** Install commands for the system's package manager. */
 
-import type { DatabaseDefinition } from "../client/database.js";
-import { findMissingPackages, findMissingPrograms } from "../client/installed-program.js";
+import type { DatabaseDefinition } from "../definition/database.js";
+import { findMissingPackages, findMissingPrograms } from "../definition/installed-program.js";
 import { existsSync, readFileSync } from "node:fs";
 import type { Obstacle } from "../cluster/private-network.js";
 

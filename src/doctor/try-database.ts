@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { NO_UNDO_JOURNAL } from "../../nemesis/index.js";
 import { inspectCluster, type ReachableCluster } from "../adapter/check-definition.js";
 import { DefinitionError, type PreflightResult } from "../adapter/preflight.js";
-import { type DatabaseDefinition, OWN_PREFIX } from "../client/database.js";
+import { type DatabaseDefinition, OWN_PREFIX } from "../definition/database.js";
 import { NodeStartError } from "../cluster/node.js";
 import { UsageError } from "../core/usage-error.js";
 import { hideSecretsInLogs } from "../run/node-logs.js";

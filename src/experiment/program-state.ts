@@ -6,8 +6,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:f
 import { hostname, tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
 import * as z from "zod";
-import type { DatabaseDefinition, LaunchCommand, NodeSpec } from "../client/database.js";
-import { findProgram } from "../client/installed-program.js";
+import type { DatabaseDefinition, LaunchCommand, NodeSpec } from "../definition/database.js";
+import { findProgram } from "../definition/installed-program.js";
 import type { Database } from "../run/database.js";
 
 const digests = z.record(z.string(), z.string());

@@ -2,7 +2,7 @@
 
 import { formatCount, formatNumber, formatPercent } from "../../checker/base/text.js";
 import { FEW_SAMPLES_NOTE, formatLatency } from "../../checker/run/performance-text.js";
-import { quoteArgument } from "../client/quote-argument.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import { capitalize, formatList } from "../report/chart/format.js";
 import { type Content, html, type Html } from "../report/chart/html.js";
 import { renderChart } from "../report/chart/svg-chart.js";

@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import { split } from "shlex";
 import { isObject, type Json, parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
-import type { HttpRequest, HttpTemplate } from "../client/http-template.js";
+import type { HttpRequest, HttpTemplate } from "../definition/http-template.js";
 import { invalidValue } from "../config/invalid-value.js";
 import { UsageError } from "../core/usage-error.js";
 

@@ -2,8 +2,8 @@
 
 import { resolve } from "node:path";
 import { parseConsistencyName } from "../../checker/consistency/models.js";
-import type { DatabaseDefinition } from "../client/database.js";
-import type { LaunchTemplate } from "../client/nodes.js";
+import type { DatabaseDefinition } from "../definition/database.js";
+import type { LaunchTemplate } from "../definition/nodes.js";
 import { listServices } from "../config/compose.js";
 import { NODES_MAX } from "../config/flags.js";
 import { invalidValue } from "../config/invalid-value.js";

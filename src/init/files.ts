@@ -2,7 +2,7 @@
 
 import { stringify } from "yaml";
 import { isObject } from "../../checker/base/json.js";
-import type { DatabaseDefinition } from "../client/database.js";
+import type { DatabaseDefinition } from "../definition/database.js";
 import type { BuiltInDatabase } from "../database/built-in.js";
 import { installCommand } from "../doctor/packages.js";
 

@@ -3,9 +3,9 @@
 import { isObject, type Json, sameJson } from "../../checker/base/json.js";
 import { describeSuccess } from "../adapter/corrections.js";
 import { DefinitionError, type PreflightResult } from "../adapter/preflight.js";
-import type { DatabaseDefinition } from "../client/database.js";
-import { requestJson } from "../client/http-client.js";
-import type { HttpTemplate } from "../client/http-template.js";
+import type { DatabaseDefinition } from "../definition/database.js";
+import { requestJson } from "../definition/http-client.js";
+import type { HttpTemplate } from "../definition/http-template.js";
 import { UsageError } from "../core/usage-error.js";
 import type { Trial } from "../doctor/try-database.js";
 import { readOpenApi } from "./openapi.js";

@@ -1,7 +1,7 @@
 /** A client of a Maelstrom test: sends one request at a time and classifies its outcome. */
 
 import type { Json } from "../../checker/history/event.js";
-import type { Client, Completion } from "../client/client.js";
+import type { Client, Completion } from "../core/client.js";
 import type { Invocation } from "../workload/generator.js";
 import { type Body, createMessage, ERROR_CODES, type Message } from "./message.js";
 import type { SimulatedNetwork } from "./network.js";

@@ -4,7 +4,7 @@ import { accessSync, closeSync, constants, mkdirSync, openSync, readSync } from 
 import { join, resolve } from "node:path";
 import type { FaultKind, System, UndoJournal } from "../../nemesis/index.js";
 import { REAL_TIME } from "../../nemesis/time.js";
-import type { LaunchCommand } from "../client/database.js";
+import type { LaunchCommand } from "../definition/database.js";
 import { Guardian } from "../cluster/guardian.js";
 import type { HardwareFaults, NodeHardware } from "../cluster/node-hardware.js";
 import { MaelstromClient, type MaelstromClientOptions, type MalformedReply } from "./client.js";
@@ -30,7 +30,7 @@ import { replyShape, type ReplyShape } from "./reply.js";
 import { createServices, replyTo } from "./services.js";
 import type { NodeExit as RecordedExit } from "../../checker/run/run-record.js";
 import { poll } from "../../nemesis/timeout.js";
-import type { TestCluster } from "../client/test-cluster.js";
+import type { TestCluster } from "../core/test-cluster.js";
 import { describeStatus, readLogEnd } from "../cluster/node.js";
 
 export interface MaelstromClusterOptions {

@@ -2,7 +2,7 @@
 
 import { isObject, type Json, type JsonObject } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
-import { isNestedTooDeeply, NESTING_MAX } from "../client/nesting.js";
+import { isNestedTooDeeply, NESTING_MAX } from "../core/nesting.js";
 
 /** The body of a request or reply. Requests have a `msg_id`, replies have an `in_reply_to`. */
 export type Body = JsonObject & { readonly type: string };

@@ -7,7 +7,7 @@ import { appendFileSync, closeSync, openSync } from "node:fs";
 import { killProcesses, type NodeProcesses, type UndoJournal } from "../../nemesis/index.js";
 import { createProcessTarget, type ProcessTarget } from "../../nemesis/host/process-group.js";
 import { explainNoSandbox, startProgram } from "../../nemesis/host/sandbox.js";
-import type { LaunchCommand } from "../client/database.js";
+import type { LaunchCommand } from "../definition/database.js";
 import type { Guardian } from "../cluster/guardian.js";
 import { readEnd } from "../run/node-logs.js";
 import type { Message } from "./message.js";

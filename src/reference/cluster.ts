@@ -52,7 +52,7 @@ export async function startReferenceCluster(options: ClusterOptions & ReferenceO
     portBase,
     needsFixedPorts: options.network === "direct",
   });
-  const cluster = await Cluster.launch(options, hosts, program);
+  const cluster = await Cluster.start(options, hosts, program);
   const dial: Dial = (node, timeoutMs, from) => ReplicaConnection.over(cluster.connect(node, from), timeoutMs);
   return Object.assign(cluster, { dial });
 }

@@ -1,6 +1,6 @@
 /** The `Database` of the reference store: a cluster of processes, or its simulation. */
 
-import type { Client } from "../client/client.js";
+import type { Client } from "../core/client.js";
 import type { Dial } from "./connection.js";
 import { ElectedLeaderClient } from "./elected-leader-client.js";
 import { RegisterClient } from "./register-client.js";

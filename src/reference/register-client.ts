@@ -3,9 +3,9 @@
 import type { Json } from "../../checker/history/event.js";
 import type { Invocation } from "../workload/generator.js";
 import type { Request } from "../replica/protocol/wire.js";
-import type { Client, Completion } from "../client/client.js";
+import type { Client, Completion } from "../core/client.js";
 import type { RequestResult, Channel, Dial } from "./connection.js";
-import { completionTypeOf } from "../client/outcome.js";
+import { completionTypeOf } from "../core/outcome.js";
 
 export interface RegisterClientOptions {
   /** The node that this client uses first. */

@@ -11,7 +11,7 @@ import { CLIENTS, type LinkName, sampleDelayMs, type System, type Time } from ".
 import type { RequestResult, Channel, Dial } from "./connection.js";
 import { type DatacenterConfig, distanceBetween } from "../config/datacenters.js";
 import { leadershipOf, supportsPromotion, supportsMembershipChange } from "../config/modes.js";
-import type { TestCluster } from "../client/test-cluster.js";
+import type { TestCluster } from "../core/test-cluster.js";
 import { type BugName, findPlantedBug } from "../replica/protocol/planted-bugs.js";
 import { createCore } from "../replica/create-core.js";
 import { Simulation, type SimulationOptions } from "../replica/protocol/simulate.js";

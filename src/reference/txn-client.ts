@@ -3,9 +3,9 @@
 import type { Invocation } from "../workload/generator.js";
 import { type TxnMapping, isReadOnlyTxn, type TxnStep } from "../workload/txn.js";
 import type { Request } from "../replica/protocol/wire.js";
-import type { Client, Completion } from "../client/client.js";
+import type { Client, Completion } from "../core/client.js";
 import type { Channel, Dial } from "./connection.js";
-import { type ErrorName, completionTypeOf } from "../client/outcome.js";
+import { type ErrorName, completionTypeOf } from "../core/outcome.js";
 import { isArray } from "../../checker/base/json.js";
 
 export interface TxnClientOptions {

@@ -10,7 +10,7 @@ import { canonical } from "../../checker/history/canonical.js";
 import type { ReplicaWait } from "../../checker/run/run-record.js";
 import type { Time } from "../../nemesis/index.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
-import type { Client, Completion } from "../client/client.js";
+import type { Client, Completion } from "../core/client.js";
 import type { Invocation } from "../workload/generator.js";
 import type { HistoryWriter } from "./history-writer.js";
 import type { RunTracker } from "./run-tracker.js";

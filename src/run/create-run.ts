@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { hideSecrets } from "../client/secrets.js";
+import { hideSecrets } from "../core/secrets.js";
 import type { FaultSchedule, RunConfig } from "../config/config.js";
 import type { RecordedMessage } from "../config/message.js";
 import { RUN_FILES } from "./files.js";

@@ -2,7 +2,7 @@
 
 import { errorMessage } from "../../checker/base/text.js";
 import type { CustomFault, System } from "../../nemesis/index.js";
-import type { TestCluster } from "../client/test-cluster.js";
+import type { TestCluster } from "../core/test-cluster.js";
 
 /** The system of the cluster, with these faults in addition. */
 export function addCustomFaults(cluster: TestCluster, faults: readonly CustomFault[]): System {

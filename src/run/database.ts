@@ -3,10 +3,10 @@
 import type { Checker } from "../../checker/judge.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import type { CustomFault, Fault, UndoJournal } from "../../nemesis/index.js";
-import type { Client } from "../client/client.js";
-import type { DatabaseDefinition } from "../client/database.js";
-import type { Exchange } from "../client/database-client.js";
-import type { TestCluster } from "../client/test-cluster.js";
+import type { Client } from "../core/client.js";
+import type { DatabaseDefinition } from "../definition/database.js";
+import type { Exchange } from "../definition/database-client.js";
+import type { TestCluster } from "../core/test-cluster.js";
 import type { RemoteHost } from "../cluster/remote-host.js";
 import type { DatabaseInfo, TestConfig } from "../config/config.js";
 import type { Guarantees } from "../config/guarantees.js";

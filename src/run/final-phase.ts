@@ -6,7 +6,7 @@ import { pace } from "../workload/pacing.js";
 import { type InterpretOptions, interpret } from "./interpreter.js";
 import type { RunTracker } from "./run-tracker.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
-import type { TestCluster } from "../client/test-cluster.js";
+import type { TestCluster } from "../core/test-cluster.js";
 import type { Workload } from "../workload/definition.js";
 
 export interface FinalPhase extends Required<Omit<InterpretOptions, "generator">> {

@@ -10,7 +10,7 @@ import type { HistoryEvent, Json, OpEvent } from "../../checker/history/event.js
 import { lineOf } from "../../checker/history/write.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import type { Invocation } from "../workload/generator.js";
-import type { Completion } from "../client/client.js";
+import type { Completion } from "../core/client.js";
 import type { RunEventValues } from "../../checker/run/run-record.js";
 
 const FLUSH_BYTES = 64 * 1024;

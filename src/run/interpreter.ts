@@ -5,7 +5,7 @@
  * concurrent that were not, and the checkers would miss violations.
  */
 
-import type { Client, Completion, OpenClient } from "../client/client.js";
+import type { Client, Completion, OpenClient } from "../core/client.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import type { GeneratorContext, Generator, Invocation } from "../workload/generator.js";
 import type { HistoryWriter } from "./history-writer.js";

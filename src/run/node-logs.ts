@@ -2,7 +2,7 @@
 
 import { closeSync, lstatSync, readdirSync, readSync } from "node:fs";
 import { join } from "node:path";
-import { hideSecrets } from "../client/secrets.js";
+import { hideSecrets } from "../core/secrets.js";
 import { writeFileAtomically } from "./create-run.js";
 import { openRegularFile } from "./run-directory.js";
 import type { RunConfig } from "../config/config.js";

@@ -9,9 +9,9 @@
 import { statSync } from "node:fs";
 import { stripVTControlCharacters } from "node:util";
 import type { Operation } from "../../checker/history/operation.js";
-import type { Exchange } from "../client/database-client.js";
-import { formatExchange } from "../client/http-template.js";
-import { hideSecrets } from "../client/secrets.js";
+import type { Exchange } from "../definition/database-client.js";
+import { formatExchange } from "../definition/http-template.js";
+import { hideSecrets } from "../core/secrets.js";
 import { findKey, type Trace, type TraceLine } from "../report/trace.js";
 import type { Violation } from "../report/violations.js";
 import { listLogs, readLogStart } from "./node-logs.js";

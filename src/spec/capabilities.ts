@@ -15,7 +15,7 @@ import {
 import type { ExternalHardware, ExternalProtocol } from "../config/config.js";
 import type { ProtocolConfig } from "../replica/protocol/wire.js";
 import { leadershipOf, supportsPromotion, supportsMembershipChange } from "../config/modes.js";
-import type { NetworkKind } from "../client/network.js";
+import type { NetworkKind } from "../core/network.js";
 import type { HardwareFaults } from "../cluster/node-hardware.js";
 
 const never = (): Promise<never> => Promise.reject(new Error("a dry-run system cannot inject faults"));

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { packageFile } from "../../nemesis/host/package-file.js";
-import { quoteArgument } from "../client/quote-argument.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import type { RunFlags } from "../config/flags.js";
 import { UsageError } from "../core/usage-error.js";
 import type { TestCode } from "../run/database.js";

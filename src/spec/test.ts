@@ -7,7 +7,7 @@ import type { Checker } from "../../checker/judge.js";
 import { type CustomFault, FAULT_KINDS } from "../../nemesis/index.js";
 import { NODE_NAME } from "../../nemesis/system.js";
 import { createExternalDatabase } from "../adapter/database.js";
-import type { ConfigurableDatabase, DatabaseDefinition } from "../client/database.js";
+import type { ConfigurableDatabase, DatabaseDefinition } from "../definition/database.js";
 import type { TestConfig } from "../config/config.js";
 import { configureDatabase, type DatabaseSource, REFERENCE_DB } from "../config/external-test.js";
 import { parseDatabase } from "../config/database-schema.js";

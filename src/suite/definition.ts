@@ -1,7 +1,7 @@
 /** Validates the suite of tests that `kvtest ci` runs. All problems are reported with their position in the data. */
 
 import * as z from "zod";
-import type { DatabaseDefinition } from "../client/database.js";
+import type { DatabaseDefinition } from "../definition/database.js";
 import { databaseDefinition } from "../config/database-schema.js";
 import { type Expectation, parseExpectation } from "../config/expectation.js";
 import { REFERENCE_DB } from "../config/external-test.js";

@@ -11,9 +11,10 @@ import { createDryRunSystem } from "../../src/spec/capabilities.js";
 import { Cluster } from "../../src/cluster/cluster.js";
 import { startReferenceCluster } from "../../src/reference/cluster.js";
 import type { Json, ProtocolConfig } from "../../src/replica/protocol/wire.js";
-import type { NodeSpec } from "../../src/client/database.js";
+import type { NodeSpec } from "../../src/definition/database.js";
 import { until } from "../cli/kvtest.js";
 import { leaderConfig, quorumConfig, raftConfig } from "../replica/protocol/single-node.js";
+import { startExternalCluster } from "../../src/adapter/cluster.js";
 
 const started: { cluster: Cluster; dir: string }[] = [];
 afterEach(async () => {
@@ -129,7 +130,7 @@ test("a node of an external database leaves, and joins the remaining members wit
       },
     },
   };
-  const cluster = await Cluster.start({ nodes: [...members], database, cwd: dir, dir, seed: 1 });
+  const cluster = await startExternalCluster({ nodes: [...members], database, cwd: dir, dir, seed: 1 });
   started.push({ cluster, dir });
   const removal = await inject(cluster, { f: "remove", who: ["n3"] });
   expect(await cluster.system.targets[2]?.state?.()).toBe("gone");

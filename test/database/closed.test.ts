@@ -5,7 +5,6 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
-import { Cluster } from "../../src/cluster/cluster.js";
 import { prepareWithoutRoot } from "../../src/cluster/without-root.js";
 import { configureDatabase } from "../../src/config/external-test.js";
 import { DATABASES } from "../../src/database/catalogue.js";
@@ -13,6 +12,7 @@ import { openPostgresSession } from "../../src/database/postgres-session.js";
 import { RedisConnection } from "../../src/database/redis-connection.js";
 import { freshDir } from "../cli/kvtest.js";
 import { missingFor } from "./installed.js";
+import { startExternalCluster } from "../../src/adapter/cluster.js";
 
 function define(name: string, ...set: string[]) {
   const chosen = configureDatabase({ database: DATABASES[name]!, isBuiltIn: true }, { set });
@@ -30,7 +30,7 @@ for (const [name, set, logIn, refusal] of [
 ] as const)
   test.skipIf(missingFor(name))(`${name} replicates with a password, and does not run as root`, async () => {
     const dir = join(freshDir(), "my project");
-    const cluster = await Cluster.start({
+    const cluster = await startExternalCluster({
       nodes: ["n1", "n2"],
       database: define(name, ...set),
       cwd: ".",

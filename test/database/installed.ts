@@ -1,6 +1,6 @@
 /** Detects whether the programs of a database are installed. */
 
-import { findMissingPrograms } from "../../src/client/installed-program.js";
+import { findMissingPrograms } from "../../src/definition/installed-program.js";
 import { configureDatabase } from "../../src/config/external-test.js";
 import { DATABASES } from "../../src/database/catalogue.js";
 import { HAS_NAMESPACES } from "../cli/ordinary-user.js";

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import type { HistoryEvent, OpEvent } from "../../checker/history/event.js";
-import type { Client, Completion } from "../../src/client/client.js";
+import type { Client, Completion } from "../../src/core/client.js";
 import type { GeneratorContext, Generator, Invocation, GeneratorStep } from "../../src/workload/generator.js";
 import { interpret, ClientThreads } from "../../src/run/interpreter.js";
 import { HistoryWriter } from "../../src/run/history-writer.js";

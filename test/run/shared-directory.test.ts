@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import { repeatCommand } from "../../src/cli/repeat-command.js";
-import { hideSecrets } from "../../src/client/secrets.js";
+import { hideSecrets } from "../../src/core/secrets.js";
 import { readNodeLogs } from "../../src/run/node-logs.js";
 import { freshDir, program } from "../cli/kvtest.js";
 

@@ -8,7 +8,7 @@ import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { type Fault, FAULT_KINDS, NO_UNDO_JOURNAL, type System } from "../../nemesis/index.js";
-import type { TestCluster } from "../../src/client/test-cluster.js";
+import type { TestCluster } from "../../src/core/test-cluster.js";
 import type { FaultSchedule } from "../../src/config/config.js";
 import { parseRunFlags } from "../../src/config/flags.js";
 import { describeClients, REFERENCE_STORE } from "../../src/reference/database.js";

@@ -10,8 +10,9 @@ const REPLICA_CORES = ["src/replica/protocol", "src/replica/quorum", "src/replic
 const LEVELS: readonly (readonly string[])[] = [
   ["checker/base"],
   ["checker", "nemesis", ...REPLICA_CORES],
-  ["src/core", "src/workload"],
-  ["src/client"],
+  ["src/workload"],
+  ["src/core"],
+  ["src/definition"],
   ["src/config", "src/database"],
   ["src/cluster", "src/report"],
   ["src/run"],

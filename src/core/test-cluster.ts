@@ -1,7 +1,7 @@
 /** The cluster that a run tests: real processes on this machine, or a simulation on one thread. */
 
 import type { Links, System, Time } from "../../nemesis/index.js";
-import type { Address } from "../core/endpoint.js";
+import type { Address } from "./endpoint.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 
 export interface TestCluster {

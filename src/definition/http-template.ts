@@ -2,8 +2,8 @@
 
 import { isArray, isObject, type Json, parseJson } from "../../checker/base/json.js";
 import { type Exchange, fillTemplate, type HttpReply } from "./database-client.js";
-import { isNestedTooDeeply, NESTING_MAX } from "./nesting.js";
-import { hideSecrets } from "./secrets.js";
+import { isNestedTooDeeply, NESTING_MAX } from "../core/nesting.js";
+import { hideSecrets } from "../core/secrets.js";
 
 /**
  * A kind of reply: a status; a text that the body contains; or an object whose entries must all hold: `status`, `text`, and JSON

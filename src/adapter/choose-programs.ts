@@ -2,11 +2,17 @@
 
 import { statSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
-import { type ContainerImage, DATA_VARIABLE, exportImages, openImage, writeScript } from "./container-image.js";
-import { prepareContainers } from "./container.js";
-import type { DatabaseDefinition } from "./database.js";
-import { hasContainers, resolveLaunchCommand } from "./nodes.js";
-import { ProgramError } from "./installed-program.js";
+import {
+  type ContainerImage,
+  DATA_VARIABLE,
+  exportImages,
+  openImage,
+  writeScript,
+} from "../definition/container-image.js";
+import { prepareContainers } from "../definition/container.js";
+import type { DatabaseDefinition } from "../definition/database.js";
+import { hasContainers, resolveLaunchCommand } from "../definition/nodes.js";
+import { ProgramError } from "../definition/installed-program.js";
 
 export interface ChosenPrograms {
   /** Starts the chosen programs. */

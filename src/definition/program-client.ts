@@ -20,7 +20,7 @@ import { findExecutable } from "../../nemesis/index.js";
 import { isObject } from "../../checker/base/json.js";
 import type { Address } from "../core/endpoint.js";
 import { type DatabaseClient, DefiniteError, type DefiniteErrorName, fillTemplate } from "./database-client.js";
-import { ERRORS } from "./outcome.js";
+import { ERRORS } from "../core/outcome.js";
 
 export const CLIENT_OPERATIONS = ["read", "write", "cas", "transact", "dump"] as const;
 type ClientOperation = (typeof CLIENT_OPERATIONS)[number];

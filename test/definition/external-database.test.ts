@@ -2,11 +2,11 @@ import { createServer, type Server } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
-import { AdapterClient } from "../../src/client/adapter-client.js";
-import { supportsOperation, type DatabaseClient, DefiniteError, type NodeSpec } from "../../src/client/database.js";
-import { resolveLaunchCommand } from "../../src/client/nodes.js";
-import { createHttpClient } from "../../src/client/http-client.js";
-import type { HttpTemplate } from "../../src/client/http-template.js";
+import { AdapterClient } from "../../src/adapter/adapter-client.js";
+import { supportsOperation, type DatabaseClient, DefiniteError, type NodeSpec } from "../../src/definition/database.js";
+import { resolveLaunchCommand } from "../../src/definition/nodes.js";
+import { createHttpClient } from "../../src/definition/http-client.js";
+import type { HttpTemplate } from "../../src/definition/http-template.js";
 import { microOpMapping } from "../../src/workload/micro-ops.js";
 import type { Invocation } from "../../src/workload/generator.js";
 

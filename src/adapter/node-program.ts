@@ -11,14 +11,14 @@ import {
   type NodeSpec,
   type ReadyCheck,
   OWN_PREFIX,
-} from "../client/database.js";
-import { createHttpClient } from "../client/http-client.js";
-import { resolveLaunchCommand, resolveNode } from "../client/nodes.js";
-import { runForeignCode } from "../client/foreign-code.js";
-import { findFreePorts } from "./free-ports.js";
-import { openExternalHardware } from "./external-hardware.js";
+} from "../definition/database.js";
+import { createHttpClient } from "../definition/http-client.js";
+import { resolveLaunchCommand, resolveNode } from "../definition/nodes.js";
+import { runForeignCode } from "../definition/foreign-code.js";
+import { findFreePorts } from "../cluster/free-ports.js";
+import { openExternalHardware } from "../cluster/external-hardware.js";
 import { type FaultKind, poll, REAL_TIME } from "../../nemesis/index.js";
-import type { NodeProgram } from "./node-program.js";
+import type { NodeProgram } from "../cluster/node-program.js";
 
 const READY_TIMEOUT_MS = 15_000;
 const FORMED_REQUEST_TIMEOUT_MS = 3_000;

@@ -2,7 +2,7 @@
 
 import type { Json } from "../../checker/history/event.js";
 import type { TxnStep } from "../workload/txn.js";
-import type { ERRORS } from "./outcome.js";
+import type { ERRORS } from "../core/outcome.js";
 
 /** All keys of all runs begin with it, and so do the names of their tables and queues. */
 export const OWN_PREFIX = "kvtest";

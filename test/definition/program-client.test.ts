@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from "vitest";
-import type { DatabaseClient } from "../../src/client/database.js";
-import { createProgramClient } from "../../src/client/program-client.js";
+import type { DatabaseClient } from "../../src/definition/database.js";
+import { createProgramClient } from "../../src/definition/program-client.js";
 
 const opened: DatabaseClient[] = [];
 afterEach(() => {

@@ -18,7 +18,7 @@ import { findExecutable, runAtEnd } from "../../nemesis/index.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { listProgramFolders, ProgramError } from "./installed-program.js";
 import { type Build, type ImageConfig, locateDockerfile, readTcpPorts } from "./dockerfile.js";
-import { quoteArgument } from "./quote-argument.js";
+import { quoteArgument } from "../core/quote-argument.js";
 
 export interface ContainerImage extends ImageConfig {
   /** As the user named it. */

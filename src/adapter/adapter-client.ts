@@ -3,18 +3,18 @@
 import type { Json } from "../../checker/history/event.js";
 import type { Invocation } from "../workload/generator.js";
 import { isReadOnlyTxn, type TxnMapping, type TxnStep } from "../workload/txn.js";
-import type { Client, Completion } from "./client.js";
+import type { Client, Completion } from "../core/client.js";
 import {
   type CustomOperation,
   type DatabaseClient,
   DefiniteError,
   type Exchange,
   type OperationOptions,
-} from "./database-client.js";
-import { hideSecrets } from "./secrets.js";
-import { isNestedTooDeeply, NESTING_MAX } from "./nesting.js";
-import { runForeignCode } from "./foreign-code.js";
-import { type ErrorName, completionTypeOf } from "./outcome.js";
+} from "../definition/database-client.js";
+import { hideSecrets } from "../core/secrets.js";
+import { isNestedTooDeeply, NESTING_MAX } from "../core/nesting.js";
+import { runForeignCode } from "../definition/foreign-code.js";
+import { type ErrorName, completionTypeOf } from "../core/outcome.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { OperationKinds } from "../workload/custom.js";
 

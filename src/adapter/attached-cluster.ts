@@ -9,12 +9,12 @@ import { type EndCommand, poll, REAL_TIME, runAtEnd, type System, type Target } 
 import { errorMessage } from "../../checker/base/text.js";
 import { withTimeout } from "../../nemesis/timeout.js";
 import type { Endpoint } from "../core/endpoint.js";
-import { type DatabaseDefinition, fillTemplate, type NamedAddress, type NodeAction } from "../client/database.js";
-import { runForeignCode } from "../client/foreign-code.js";
-import { hideSecrets } from "../client/secrets.js";
-import type { TestCluster } from "../client/test-cluster.js";
-import { answersTrue, explainNotReady, ignoreLaterErrors, isReady } from "./external-database.js";
-import { NodeStartError } from "./node.js";
+import { type DatabaseDefinition, fillTemplate, type NamedAddress, type NodeAction } from "../definition/database.js";
+import { runForeignCode } from "../definition/foreign-code.js";
+import { hideSecrets } from "../core/secrets.js";
+import type { TestCluster } from "../core/test-cluster.js";
+import { answersTrue, explainNotReady, ignoreLaterErrors, isReady } from "./node-program.js";
+import { NodeStartError } from "../cluster/node.js";
 
 const READY_TIMEOUT_MS = 3_000;
 const STATE_TIMEOUT_MS = 500;

@@ -4,7 +4,7 @@
  */
 
 import type { Address, Endpoint } from "../core/endpoint.js";
-import type { NetworkKind } from "./network.js";
+import type { NetworkKind } from "../core/network.js";
 import type { LaunchTemplate, NodeDefinition } from "./nodes.js";
 import { type ClientWith, type DatabaseClient, fillTemplate } from "./database-client.js";
 import { createHttpClient, type FindEndpoint } from "./http-client.js";

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { DefiniteError } from "../../src/client/database.js";
-import type { Exchange } from "../../src/client/database-client.js";
-import { createHttpClient } from "../../src/client/http-client.js";
-import { formatExchange, type HttpRequest } from "../../src/client/http-template.js";
+import { DefiniteError } from "../../src/definition/database.js";
+import type { Exchange } from "../../src/definition/database-client.js";
+import { createHttpClient } from "../../src/definition/http-client.js";
+import { formatExchange, type HttpRequest } from "../../src/definition/http-template.js";
 import { type Reply, serve } from "../adapter/http-store.js";
 
 const options = { signal: new AbortController().signal };

@@ -2,11 +2,11 @@
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { createPlainHardware } from "./node-hardware.js";
-import { WORKING_DIRECTORY } from "./host-directory.js";
-import { OWN_PORT_BASE } from "./network.js";
-import type { NodeProgram } from "./node-program.js";
-import type { RemoteHost } from "./remote-host.js";
+import { createPlainHardware } from "../cluster/node-hardware.js";
+import { WORKING_DIRECTORY } from "../cluster/host-directory.js";
+import { OWN_PORT_BASE } from "../cluster/network.js";
+import type { NodeProgram } from "../cluster/node-program.js";
+import type { RemoteHost } from "../cluster/remote-host.js";
 
 export interface HostProgramOptions {
   /** The host of each node. */
