@@ -5,7 +5,9 @@
 
 import { execFile } from "node:child_process";
 import { connect } from "node:net";
-import { type EndCommand, poll, REAL_TIME, runAtEnd, type System, type Target } from "../../nemesis/index.js";
+import { type EndCommand, runAtEnd } from "../../nemesis/host/run-at-end.js";
+import { poll } from "../../nemesis/timeout.js";
+import { REAL_TIME, type System, type Target } from "../../nemesis/index.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { withTimeout } from "../../nemesis/timeout.js";
 import type { Endpoint } from "../core/endpoint.js";

@@ -17,7 +17,8 @@ import { resolveLaunchCommand, resolveNode } from "../definition/nodes.js";
 import { runForeignCode } from "../definition/foreign-code.js";
 import { findFreePorts } from "../cluster/free-ports.js";
 import { openExternalHardware } from "../cluster/external-hardware.js";
-import { type FaultKind, poll, REAL_TIME } from "../../nemesis/index.js";
+import { type FaultKind, REAL_TIME } from "../../nemesis/index.js";
+import { poll } from "../../nemesis/timeout.js";
 import type { NodeProgram } from "../cluster/node-program.js";
 
 const READY_TIMEOUT_MS = 15_000;

@@ -2,7 +2,9 @@
 
 import { realpathSync, rmSync } from "node:fs";
 import { Command } from "commander";
-import { describeUndo, heal, readUndoJournal } from "../../nemesis/index.js";
+import { describeUndo } from "../../nemesis/heal.js";
+import { heal } from "../../nemesis/index.js";
+import { readUndoJournal } from "../../nemesis/host/undo-journal.js";
 import { isDirectory } from "../run/files.js";
 import { listJournals } from "../run/journals.js";
 import { EXIT, UsageError } from "./exit.js";

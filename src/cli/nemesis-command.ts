@@ -10,16 +10,15 @@ import {
   type ScheduleEvent,
   type ScheduleResult,
   drawSchedule,
-  TIMINGS,
   createProcessGroupTarget,
-  type ProcessTarget,
-  readGroupState,
   type System,
   type Target,
   type TimedFault,
   type UndoJournal,
-  explainUnsupported,
 } from "../../nemesis/index.js";
+import { TIMINGS } from "../../nemesis/schedule/schedule-options.js";
+import { type ProcessTarget, readGroupState } from "../../nemesis/host/process-group.js";
+import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { readOwnGroup } from "../../nemesis/host/process-group.js";
 import { type NemesisFlags, readNemesisFlags } from "../config/nemesis-flags.js";
 import { duration, integer, parseValue } from "../config/option.js";

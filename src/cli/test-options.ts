@@ -5,7 +5,7 @@
 
 import { type Command, Option } from "commander";
 import { formatTable, toKebabCase } from "../../checker/base/text.js";
-import { DRAWN_KINDS } from "../../nemesis/index.js";
+import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
 import { invalidValue } from "../config/invalid-value.js";
 import { MODE_NAMES, MODES } from "../config/modes.js";
 import { NEMESIS_OPTIONS } from "../config/nemesis-flags.js";

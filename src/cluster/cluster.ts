@@ -9,16 +9,16 @@ import { join, resolve } from "node:path";
 import type { Duplex } from "node:stream";
 import {
   CLIENTS,
-  createBypassWatcher,
   type Fault,
   type UndoJournal,
   type Links,
-  NO_UNDO_JOURNAL,
-  poll,
   REAL_TIME,
   type System,
   type Target,
 } from "../../nemesis/index.js";
+import { createBypassWatcher } from "../../nemesis/network/bypass.js";
+import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
+import { poll } from "../../nemesis/timeout.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
 import type { NodeSpec } from "../definition/database.js";
 import type { TestCluster } from "../core/test-cluster.js";

@@ -7,18 +7,17 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:f
 import { dirname, join, resolve } from "node:path";
 import {
   damageFiles,
-  FILE_DAMAGES,
   createFailingCalls,
   type FaultKind,
   createFakeClock,
-  type DataDisk,
-  explainNoDataDisk,
   openDataDisk,
   openSmallDisk,
-  createDraw,
-  removeFaketimeFiles,
   wipeFolder,
 } from "../../nemesis/index.js";
+import { FILE_DAMAGES } from "../../nemesis/host/files.js";
+import { type DataDisk, explainNoDataDisk } from "../../nemesis/host/data-disk.js";
+import { createDraw } from "../../nemesis/schedule/draw.js";
+import { removeFaketimeFiles } from "../../nemesis/host/faketime.js";
 import { canMount } from "../../nemesis/host/privileges.js";
 import { HostError } from "./host-error.js";
 import type { Address } from "../core/endpoint.js";

@@ -7,7 +7,7 @@
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
-import type { NodeIdentity } from "../../nemesis/index.js";
+import type { NodeIdentity } from "../../nemesis/host/node-processes.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
 
 /** Everything that runs for a node, or a process group. */

@@ -13,17 +13,12 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { errorMessage } from "../../checker/base/text.js";
-import {
-  explainNoNetem,
-  findExecutable,
-  type HealResult,
-  openSharedDevices,
-  openUndoJournal,
-  readProcess,
-  readVariable,
-  runSystemTool,
-  runTc,
-} from "../../nemesis/index.js";
+import { explainNoNetem, openSharedDevices, runTc } from "../../nemesis/network/shared-devices.js";
+import { findExecutable, runSystemTool } from "../../nemesis/host/run-program.js";
+import type { HealResult } from "../../nemesis/heal.js";
+import { openUndoJournal } from "../../nemesis/index.js";
+import { readProcess } from "../../nemesis/host/processes.js";
+import { readVariable } from "../../nemesis/host/node-processes.js";
 import { cleanUpHostDirectory, listHostDirectories, undoJournalOf, WORKING_DIRECTORY } from "./host-directory.js";
 import { openLocalHost, type ReplicaCommand } from "./local-host.js";
 

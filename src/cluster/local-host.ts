@@ -4,13 +4,10 @@ import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from "node:
 import { dirname, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import {
-  createProcessTarget,
-  NO_UNDO_JOURNAL,
-  type NodeProcesses,
-  type ProcessTarget,
-  type UndoJournal,
-} from "../../nemesis/index.js";
+import { createProcessTarget, type UndoJournal } from "../../nemesis/index.js";
+import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
+import type { NodeProcesses } from "../../nemesis/host/node-processes.js";
+import type { ProcessTarget } from "../../nemesis/host/process-group.js";
 import { type ProgramOptions, type StartedProgram, startProgram } from "../../nemesis/host/sandbox.js";
 import { HostError } from "./host-error.js";
 import { errorMessage } from "../../checker/base/text.js";

@@ -2,16 +2,10 @@
 
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
-import {
-  CLIENTS,
-  type Framing,
-  KernelNetwork,
-  type LinkMessage,
-  type Network,
-  openLinks,
-  openNamespaces,
-  type Fault,
-} from "../../nemesis/index.js";
+import { CLIENTS, type Network, openLinks, openNamespaces, type Fault } from "../../nemesis/index.js";
+import type { Framing } from "../../nemesis/network/message-faults.js";
+import { KernelNetwork } from "../../nemesis/network/kernel-network.js";
+import type { LinkMessage } from "../../nemesis/network/message-log.js";
 import type { Address } from "../core/endpoint.js";
 import { USER_ID } from "../../nemesis/host/privileges.js";
 import { formatAdmissionRules } from "../../nemesis/network/firewall.js";

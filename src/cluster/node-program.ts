@@ -1,6 +1,7 @@
 /** The interface between a cluster and the program that its nodes run. */
 
-import type { Framing, System } from "../../nemesis/index.js";
+import type { Framing } from "../../nemesis/network/message-faults.js";
+import type { System } from "../../nemesis/index.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
 import type { DatabaseDefinition, LaunchCommand, NodeSpec } from "../definition/database.js";
 import type { NodeDefinition } from "../definition/nodes.js";

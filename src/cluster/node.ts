@@ -2,7 +2,7 @@
 
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ProcessState, ProcessTarget } from "../../nemesis/index.js";
+import type { ProcessState, ProcessTarget } from "../../nemesis/host/process-group.js";
 import type { Address } from "../core/endpoint.js";
 import { hideSecrets } from "../core/secrets.js";
 import { findMissingDependency } from "../definition/container.js";

@@ -7,7 +7,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { addHosts, explainNoSandbox, listUserOptions } from "../../nemesis/host/sandbox.js";
-import { findExecutable, runSystemTool } from "../../nemesis/index.js";
+import { findExecutable, runSystemTool } from "../../nemesis/host/run-program.js";
 import { ALLOW_TRANSLATION, NAMESPACE_PROGRAMS, privateHostOf } from "../../nemesis/network/namespaces.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { NetworkKind } from "../core/network.js";

@@ -13,7 +13,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { text as readAll } from "node:stream/consumers";
-import type { ProcessTarget } from "../../nemesis/index.js";
+import type { ProcessTarget } from "../../nemesis/host/process-group.js";
 import type { AgentCall, AgentReply, HostAgent, HostDescription } from "./host-agent.js";
 import { HostError } from "./host-error.js";
 import type { Host, NodeRunner } from "./local-host.js";

@@ -3,7 +3,7 @@
 import { chmodSync, existsSync, lchownSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, delimiter, dirname, isAbsolute, join, relative } from "node:path";
 import { AS_USER, canChangeUser, canMount, USER_ID } from "../../nemesis/host/privileges.js";
-import { findExecutable } from "../../nemesis/index.js";
+import { findExecutable } from "../../nemesis/host/run-program.js";
 import { HostError } from "./host-error.js";
 
 /**

@@ -5,7 +5,8 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { majorityOf } from "../../checker/base/quorum.js";
 import type { Json } from "../../checker/history/event.js";
-import { poll, REAL_TIME } from "../../nemesis/index.js";
+import { poll } from "../../nemesis/timeout.js";
+import { REAL_TIME } from "../../nemesis/index.js";
 import {
   applySteps,
   type DatabaseClient,

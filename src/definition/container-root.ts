@@ -10,7 +10,7 @@ import * as fs from "node:fs";
 import { homedir } from "node:os";
 import { basename, delimiter, dirname, isAbsolute, join, relative } from "node:path";
 import { USER_ID } from "../../nemesis/host/privileges.js";
-import { findExecutable } from "../../nemesis/index.js";
+import { findExecutable } from "../../nemesis/host/run-program.js";
 import { locateCache } from "./container-image.js";
 
 export interface Root {

@@ -7,7 +7,7 @@ import { existsSync, realpathSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { execa } from "execa";
 import { canChangeUser, USER_ID } from "../../nemesis/host/privileges.js";
-import { findExecutable } from "../../nemesis/index.js";
+import { findExecutable } from "../../nemesis/host/run-program.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { buildOnMachine, copyFiles, describeCopies, listCopies } from "./container-build.js";
 import { buildImage, type ContainerImage, openImage } from "./container-image.js";

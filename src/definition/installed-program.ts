@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { findExecutable } from "../../nemesis/index.js";
+import { findExecutable } from "../../nemesis/host/run-program.js";
 
 /** A program that must be installed. */
 export interface RequiredProgram {

@@ -16,7 +16,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Json } from "../../checker/history/event.js";
-import { findExecutable } from "../../nemesis/index.js";
+import { findExecutable } from "../../nemesis/host/run-program.js";
 import { isObject } from "../../checker/base/json.js";
 import type { Address } from "../core/endpoint.js";
 import { type DatabaseClient, DefiniteError, type DefiniteErrorName, fillTemplate } from "./database-client.js";

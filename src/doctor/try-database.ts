@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { NO_UNDO_JOURNAL } from "../../nemesis/index.js";
+import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import { inspectCluster, type ReachableCluster } from "../adapter/check-definition.js";
 import { DefinitionError, type PreflightResult } from "../adapter/preflight.js";
 import { type DatabaseDefinition, OWN_PREFIX } from "../definition/database.js";

@@ -1,6 +1,6 @@
 /** Keeps the latest messages of a run for the report. */
 
-import type { LinkMessage } from "../../nemesis/index.js";
+import type { LinkMessage } from "../../nemesis/network/message-log.js";
 
 const MESSAGES_MAX = 131_072;
 const TEXT_BYTES_MAX = 300;

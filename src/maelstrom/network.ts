@@ -9,7 +9,8 @@
  */
 
 import { CLIENTS } from "../../nemesis/system.js";
-import type { LinkCounters, LinkDelay, Network, PacketEffects } from "../../nemesis/index.js";
+import type { LinkCounters, LinkDelay, PacketEffects } from "../../nemesis/system.js";
+import type { Network } from "../../nemesis/index.js";
 import { sampleDelayMs } from "../../nemesis/network/latency.js";
 import { draw } from "../../checker/base/random.js";
 import type { Message } from "./message.js";

@@ -1,6 +1,7 @@
 /** Administration of a reference-store cluster: add and remove members, read the member list, promote a leader. */
 
-import { poll, type System, type Time } from "../../nemesis/index.js";
+import { poll } from "../../nemesis/timeout.js";
+import type { System, Time } from "../../nemesis/index.js";
 import { isArray, isObject } from "../../checker/base/json.js";
 import type { Json, NodeRequest, Request } from "../replica/protocol/wire.js";
 import type { RequestResult } from "./connection.js";

@@ -4,7 +4,7 @@ import type { HistoryEvent } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
-import { NO_UNDO_JOURNAL } from "../../nemesis/index.js";
+import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { FaultSchedule } from "../config/config.js";
 import type { TestConfig } from "../config/flags.js";
 import { HistoryWriter } from "../run/history-writer.js";

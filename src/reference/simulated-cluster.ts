@@ -7,7 +7,9 @@
  */
 
 import { setImmediate as turn } from "node:timers/promises";
-import { CLIENTS, type LinkName, sampleDelayMs, type System, type Time } from "../../nemesis/index.js";
+import { CLIENTS, type System, type Time } from "../../nemesis/index.js";
+import type { LinkName } from "../../nemesis/system.js";
+import { sampleDelayMs } from "../../nemesis/network/latency.js";
 import type { RequestResult, Channel, Dial } from "./connection.js";
 import { type DatacenterConfig, distanceBetween } from "../config/datacenters.js";
 import { leadershipOf, supportsPromotion, supportsMembershipChange } from "../config/modes.js";

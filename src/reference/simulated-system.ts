@@ -1,13 +1,8 @@
 /** The faults that the nemesis can inject into a simulated cluster. */
 
-import {
-  type LinkCounters,
-  type Network,
-  sampleDelayMs,
-  type System,
-  type Target,
-  type Time,
-} from "../../nemesis/index.js";
+import type { LinkCounters } from "../../nemesis/system.js";
+import type { Network, System, Target, Time } from "../../nemesis/index.js";
+import { sampleDelayMs } from "../../nemesis/network/latency.js";
 import { latestLeader, leaderTerm } from "./leadership.js";
 import type { Leadership } from "../config/mode.js";
 import { type AdminClient, createAdminActions } from "./admin.js";

@@ -6,7 +6,8 @@
  * also fetched shortly after the first violation. The final counterexample may be another one, but is usually close.
  */
 
-import type { Links, LinkMessage } from "../../nemesis/index.js";
+import type { Links } from "../../nemesis/index.js";
+import type { LinkMessage } from "../../nemesis/network/message-log.js";
 import type { RecordedMessage } from "../config/message.js";
 
 const BEFORE_MS = 2000;

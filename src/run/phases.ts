@@ -3,7 +3,8 @@
 import { errorMessage } from "../../checker/base/text.js";
 import type { Load, NodeExit } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
-import { poll, type UndoJournal } from "../../nemesis/index.js";
+import { poll } from "../../nemesis/timeout.js";
+import type { UndoJournal } from "../../nemesis/index.js";
 import type { Client } from "../core/client.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { NodeStartError } from "../cluster/node.js";

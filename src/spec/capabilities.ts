@@ -1,17 +1,14 @@
 /** The faults that a cluster will support, known before it starts, so that a schedule can be rejected early. */
 
-import {
-  FAILING_CALL_FAILURES,
-  CUT_MODES,
-  FILE_DAMAGES,
-  explainNoDataDisk,
-  findFaketime,
-  NETEM_DISTRIBUTIONS,
-  type Network,
-  findExecutable,
-  SMALL_DISK_FAILURES,
-  type System,
-} from "../../nemesis/index.js";
+import { FAILING_CALL_FAILURES } from "../../nemesis/host/failing-calls.js";
+import { CUT_MODES } from "../../nemesis/system.js";
+import { FILE_DAMAGES } from "../../nemesis/host/files.js";
+import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
+import { findFaketime } from "../../nemesis/host/faketime.js";
+import { NETEM_DISTRIBUTIONS } from "../../nemesis/network/traffic-control.js";
+import type { Network, System } from "../../nemesis/index.js";
+import { findExecutable } from "../../nemesis/host/run-program.js";
+import { SMALL_DISK_FAILURES } from "../../nemesis/host/small-disk.js";
 import type { ExternalHardware, ExternalProtocol } from "../config/config.js";
 import type { ProtocolConfig } from "../replica/protocol/wire.js";
 import { leadershipOf, supportsPromotion, supportsMembershipChange } from "../config/modes.js";

@@ -5,7 +5,7 @@ import { extname, join } from "node:path";
 import { isNode, LineCounter } from "yaml";
 import { errorMessage } from "../../checker/base/text.js";
 import { importUserModule } from "./user-module.js";
-import { parseYaml } from "../../nemesis/index.js";
+import { parseYaml } from "../../nemesis/schedule/parse-yaml.js";
 
 /** In the order of precedence. */
 export const SUITE_FILES = [

@@ -2,13 +2,12 @@
 
 import {
   listSupportedFaults,
-  listSupportedParams,
   drawSchedule,
   type FaultKind,
   type System,
   type TimedFault,
-  explainUnsupported,
 } from "../../nemesis/index.js";
+import { listSupportedParams, explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDryRunSystem, findHardwareFaultProblem } from "./capabilities.js";
 import { leadershipOf, modeOf } from "../config/modes.js";
 import { SimulatedCluster } from "../reference/simulated-cluster.js";

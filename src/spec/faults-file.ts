@@ -1,7 +1,9 @@
 /** Reads the schedule for `--faults FILE`, written by hand or saved by a run. */
 
 import { existsSync, readFileSync } from "node:fs";
-import { DRAWN_KINDS, readScript, type ScriptOptions, type TimedFault } from "../../nemesis/index.js";
+import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
+import { readScript, type TimedFault } from "../../nemesis/index.js";
+import type { ScriptOptions } from "../../nemesis/schedule/script.js";
 import { isDirectory } from "../run/files.js";
 import { readFaultSchedule } from "../run/run-directory.js";
 import type { ParseResult } from "../config/flags.js";

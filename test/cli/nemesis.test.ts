@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import type { Undo } from "../../nemesis/index.js";
+import type { Undo } from "../../nemesis/host/undo-journal.js";
 import { createJournal, journalFolder, listJournals } from "../../src/run/journals.js";
 import { killNemesis, killRun } from "./killed.js";
 import { repeatUntil, freshDir, isDecided, kvtest, listProcesses, kvtestHere } from "./kvtest.js";

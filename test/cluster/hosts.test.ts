@@ -3,7 +3,7 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { explainNoNetem } from "../../nemesis/index.js";
+import { explainNoNetem } from "../../nemesis/network/shared-devices.js";
 import { connectHosts } from "../../src/cluster/remote-host.js";
 import { repeatUntil, freshDir, isDecided, until } from "../cli/kvtest.js";
 import { explainNoHosts, type SshHosts, startSshHosts } from "./ssh-hosts.js";

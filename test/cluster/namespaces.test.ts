@@ -4,13 +4,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import {
-  listSupportedFaults,
-  createInjector,
-  openUndoJournal,
-  readUndoJournal,
-  explainNoNamespaces,
-} from "../../nemesis/index.js";
+import { listSupportedFaults, createInjector, openUndoJournal, explainNoNamespaces } from "../../nemesis/index.js";
+import { readUndoJournal } from "../../nemesis/host/undo-journal.js";
 import { createDryRunSystem } from "../../src/spec/capabilities.js";
 import { startReferenceCluster } from "../../src/reference/cluster.js";
 import { leaderConfig } from "../replica/protocol/single-node.js";

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { explainNoDataDisk } from "../../nemesis/index.js";
+import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { addDescendants, isAlive, listProcesses } from "../../nemesis/host/processes.js";
 import { readSocketTable } from "../../nemesis/host/sockets.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";

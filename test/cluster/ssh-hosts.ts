@@ -9,7 +9,7 @@ import { readFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { dirname } from "node:path";
 import { execa } from "execa";
-import { findExecutable } from "../../nemesis/index.js";
+import { findExecutable } from "../../nemesis/host/run-program.js";
 import { program, repoRoot, type RunningCommand } from "../cli/kvtest.js";
 
 /** Arguments: number of hosts, directory of Node.js, user, repository. Prints "up", and ends with standard input. */

@@ -5,7 +5,7 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { readGroupState } from "../../nemesis/index.js";
+import { readGroupState } from "../../nemesis/host/process-group.js";
 import { AttachedCluster } from "../../src/adapter/attached-cluster.js";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
 import type { RunVerdict } from "../../checker/judge.js";

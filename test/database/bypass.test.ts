@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { createBypassWatcher } from "../../nemesis/index.js";
+import { createBypassWatcher } from "../../nemesis/network/bypass.js";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
 import { freshDir } from "../cli/kvtest.js";
 import { HAS_NAMESPACES } from "../cli/ordinary-user.js";

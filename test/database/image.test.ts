@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { rmSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { findExecutable } from "../../nemesis/index.js";
+import { findExecutable } from "../../nemesis/host/run-program.js";
 import { repeatUntil, freshDir, isDecided, kvtest } from "../cli/kvtest.js";
 import { buildImage } from "./build-image.js";
 import { missingFor } from "./installed.js";

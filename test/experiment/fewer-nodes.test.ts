@@ -1,5 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { drawSchedule, DRAWN_KINDS, type Fault, PARTITION_SHAPES, validateSchedule } from "../../nemesis/index.js";
+import { drawSchedule, type Fault, validateSchedule } from "../../nemesis/index.js";
+import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
+import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
 import { parseConfigFile } from "../../src/config/file.js";
 import { parseRunFlags, type RunFlags, type TestConfig } from "../../src/config/flags.js";
 import { scaleQuorum } from "../../src/config/mode.js";

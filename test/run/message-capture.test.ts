@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { LinkMessage } from "../../nemesis/index.js";
+import type { LinkMessage } from "../../nemesis/network/message-log.js";
 import { MessageCapture } from "../../src/run/message-capture.js";
 
 const clockMs = (): number => Number(process.hrtime.bigint()) / 1e6;

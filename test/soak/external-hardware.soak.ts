@@ -5,7 +5,8 @@ import { copyFileSync, existsSync, readdirSync, readFileSync, writeFileSync } fr
 import { join } from "node:path";
 import { execa } from "execa";
 import { describe, expect, test } from "vitest";
-import { findFaketime, findExecutable } from "../../nemesis/index.js";
+import { findFaketime } from "../../nemesis/host/faketime.js";
+import { findExecutable } from "../../nemesis/host/run-program.js";
 import { listJournals } from "../../src/run/journals.js";
 import { repeatUntil, freshDir, kvtest, listProcesses, program, repoRoot, until } from "../cli/kvtest.js";
 

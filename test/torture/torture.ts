@@ -4,7 +4,8 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect } from "vitest";
-import { describeUndo, readUndoJournal } from "../../nemesis/index.js";
+import { describeUndo } from "../../nemesis/heal.js";
+import { readUndoJournal } from "../../nemesis/host/undo-journal.js";
 import { listJournals } from "../../src/run/journals.js";
 import { freshDir, listProcesses, program, repoRoot } from "../cli/kvtest.js";
 

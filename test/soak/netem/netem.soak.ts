@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { findExecutable } from "../../../nemesis/index.js";
+import { findExecutable } from "../../../nemesis/host/run-program.js";
 import { repoRoot } from "../../cli/kvtest.js";
 
 const PACKAGES = {
