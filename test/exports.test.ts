@@ -61,7 +61,9 @@ test("every export has a docstring", () => {
   const files = ["checker", "nemesis", "src"].map((part) => join(repoRoot, "dist", part, "index.d.ts"));
   const program = ts.createProgram(files, { module: ts.ModuleKind.NodeNext, noLib: true, types: [] });
   const checker = program.getTypeChecker();
-  const all = files.flatMap((file) => checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!));
+  const all = files.flatMap((file) =>
+    checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!),
+  );
   const hasDocstring = (symbol: ts.Symbol): boolean => symbol.getDocumentationComment(checker).length > 0;
   console.log("exports:", all.length);
   expect(all.length).toBeGreaterThan(100);

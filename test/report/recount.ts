@@ -165,6 +165,8 @@ function checkNames({ violation, picture, proof, calls, faults, check }: Found):
     for (const [node] of to === undefined ? rest!.matchAll(/\bn\d+/g) : [])
       check(nodes.includes(node), `${node} of ${id}`);
     if (/at the time|replication message/.test(rest!)) check(begin < last && last < end, `the time of ${id}`);
+    const first = Math.min(...proof.map((call) => call.begin));
+    if (/ in between| earlier/.test(rest!)) check(end < first === rest!.includes(" earlier"), `the end of ${id}`);
     const [, count] = /acknowledged ([\d,]+) write/.exec(rest!) ?? [];
     const during = calls.filter((call) => call.type === "ok" && call.begin > begin && call.end < end);
     const writes = during.filter((call) => ["write", "cas"].includes(call.f) && !nodes.includes(call.node!));
