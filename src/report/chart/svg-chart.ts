@@ -35,7 +35,6 @@ export const CHART_CONFIG = {
   text: { color: "var(--ink)", fontSize: 12 },
 } as const;
 
-/** Each colour is combined with a shape. */
 export const CHART_COLOURS = [
   "var(--ok)",
   "var(--fail)",
@@ -44,7 +43,6 @@ export const CHART_COLOURS = [
   "var(--read-line)",
   "var(--cas-line)",
 ];
-export const CHART_SHAPES = ["circle", "diamond", "square", "triangle-up", "cross", "triangle-down"];
 
 /** A chart specification for any width of the plot area, px. */
 export interface Chart {
