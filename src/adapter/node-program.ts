@@ -3,13 +3,14 @@
 import { get } from "node:http";
 import { connect } from "node:net";
 import { errorMessage } from "../../checker/base/text.js";
-import type { Address } from "../core/endpoint.js";
+import type { Address, Endpoint } from "../core/endpoint.js";
 import {
   type DatabaseDefinition,
   type Membership,
   type NamedAddress,
   type NodeSpec,
   type ReadyCheck,
+  isLeaderFoundByWrites,
   OWN_PREFIX,
 } from "../definition/database.js";
 import { createHttpClient } from "../definition/http-client.js";
@@ -19,7 +20,8 @@ import { findFreePorts } from "../cluster/free-ports.js";
 import { openExternalHardware } from "../cluster/external-hardware.js";
 import { type FaultKind, REAL_TIME } from "../../nemesis/index.js";
 import { poll } from "../../nemesis/timeout.js";
-import type { NodeProgram } from "../cluster/node-program.js";
+import type { NodeProgram, RunningNode } from "../cluster/node-program.js";
+import type { HttpTemplate } from "../definition/http-template.js";
 
 const READY_TIMEOUT_MS = 15_000;
 const FORMED_REQUEST_TIMEOUT_MS = 3_000;
@@ -83,10 +85,7 @@ export function createExternalProgram({
       const { role = "replica", container } = resolveNode(database, at.name);
       // Compose does not wait for that either.
       if (database.http === undefined || role !== "replica" || container !== undefined) return true;
-      const client = createHttpClient(database.http, at);
-      const write = () =>
-        client.write(`${OWN_PREFIX}start`, 1, { signal: AbortSignal.timeout(FORMED_REQUEST_TIMEOUT_MS) });
-      return answersTrue(() => write().then(() => true), FORMED_REQUEST_TIMEOUT_MS).finally(() => client.close());
+      return acceptsWrite(database.http, at);
     },
     ports: async (count) => {
       const { ports: names = [] } = database;
@@ -98,7 +97,9 @@ export function createExternalProgram({
     openHardware: (spec, options) => openExternalHardware({ ...options, spec, config, faultKinds, dir, seed }),
     leader:
       leader === undefined
-        ? null
+        ? database.http !== undefined && isLeaderFoundByWrites(database)
+          ? findWriter.bind(null, database.http)
+          : null
         : async () =>
             typeof leader === "string" ? leader : runForeignCode(ignoreLaterErrors, () => leader(addresses())),
     ...(formed === undefined
@@ -123,6 +124,23 @@ export function createExternalProgram({
         }),
     ...(prepare === undefined ? {} : { prepare: () => runForeignCode(ignoreLaterErrors, () => prepare(addresses())) }),
   };
+}
+
+/** Without following a redirect. Never rejects. */
+function acceptsWrite(http: HttpTemplate, at: Endpoint): Promise<boolean> {
+  const client = createHttpClient(http, at);
+  const signal = AbortSignal.timeout(FORMED_REQUEST_TIMEOUT_MS);
+  const write = () => client.write(`${OWN_PREFIX}leader`, 1, { signal }).then(() => true);
+  return answersTrue(write, FORMED_REQUEST_TIMEOUT_MS).finally(() => client.close());
+}
+
+/** The node that is the first to accept a write; null: none does. */
+function findWriter(http: HttpTemplate, nodes: readonly RunningNode[]): Promise<string | null> {
+  const ask = async (node: RunningNode): Promise<string> => {
+    if (await acceptsWrite(http, { ...node, connect: () => connect(node.port, node.host) })) return node.name;
+    throw new Error("no leader");
+  };
+  return Promise.any(nodes.map(ask)).catch(() => null);
 }
 
 /** Databases refuse changes while they elect a leader, or shortly after another change. Resolves with the members. */

@@ -2,6 +2,7 @@
 
 import { checkerForWorkload } from "../../checker/judge.js";
 import {
+  isLeaderFoundByWrites,
   type ConfigurableDatabase,
   type DatabaseDefinition,
   NODE_ACTIONS,
@@ -308,7 +309,7 @@ function describeProtocol({ definition, isBuiltIn, settings }: ChosenDatabase): 
     ...(definition.attach === undefined
       ? {}
       : { attached: NODE_ACTIONS.filter((action) => definition.attach?.commands?.[action] !== undefined) }),
-    ...(definition.leader === undefined ? {} : { hasLeader: true }),
+    ...(definition.leader === undefined && !isLeaderFoundByWrites(definition) ? {} : { hasLeader: true }),
     ...(definition.membership === undefined ? {} : { hasMembership: true }),
     ...(definition.maintain === undefined ? {} : { hasMaintenance: true }),
     ...(Object.keys(hardware).length === 0 ? {} : { hardware }),

@@ -279,3 +279,7 @@ export function supportsOperation(database: DatabaseDefinition, method: string):
   client.close?.();
   return isSupported;
 }
+
+/** Whether the leader is the node that accepts a write, for lack of a `leader` that names it. */
+export const isLeaderFoundByWrites = ({ http, attach, clientNodes, writeNodes }: DatabaseDefinition): boolean =>
+  http !== undefined && attach === undefined && (writeNodes ?? clientNodes) === "leader";
