@@ -285,7 +285,8 @@ class Preflight {
       field: ["http", "read"],
       problem: `no read returned ${read.of.value}, which was written`,
       evidence: [...writes.find(({ of }) => of === read.of)!.lines, ...read.lines],
-      advice: "compare the path of the read, and the names in the body of the write, with requests that work",
+      advice:
+        "compare the path of the read, and the names in the body of the write, with requests that work; if they are right, the nodes may not find each other",
     });
   }
 

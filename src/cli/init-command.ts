@@ -134,8 +134,9 @@ async function describeOwnStore(dir: string, given: InitFlags) {
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   const pasted = flags.write === undefined ? null : readCurlLines(flags.write, flags.read ?? "");
   const draft = draftDefinition(basename(resolve(dir)), dir, flags, pasted?.port ?? null);
-  const unknown = { path: "/{key}" };
-  const source = readDatabase({ ...draft, http: pasted?.http ?? { read: unknown, write: unknown } }, resolve(dir));
+  const nodes = flags.start === undefined || flags.first !== undefined ? null : Number(flags.nodes ?? 3);
+  let tried = pasted?.http ?? { read: { path: "/{key}" }, write: { path: "/{key}" } };
+  const source = readDatabase({ ...draft, http: tried }, resolve(dir));
   if (!source.ok) throw new UsageError("invalid options:", source.problems);
   const { learned, result } = await startTrial(source.value, { nodes: flags.nodes }, async (trial, definition) => {
     const paths = flags.openapi === undefined ? OPENAPI_PATHS : [flags.openapi];
@@ -147,11 +148,16 @@ async function describeOwnStore(dir: string, given: InitFlags) {
       );
     const { method = "PUT", path } = http.write;
     process.stderr.write(`trying ${method} ${path} and ${http.read.method ?? "GET"} ${http.read.path}\n`);
+    tried = http;
     return learnReplies(trial, definition, { http });
+  }).catch((error: unknown) => {
+    // The flags cannot say everything, and the message names fields of the file.
+    if (error instanceof UsageError)
+      error.message += `\n\nNo file was written. Change the flags, or save this as ${SUITE}, correct it and run npx kvtest doctor.\nA configuration file for each node goes into start.files.\n\n${formatOwnSuite({ ...draft, http: tried }, { nodes, slowestMs: 0 }).replaceAll(/^ *#.*\n| # .*/gm, "")}`;
+    throw error;
   });
   const expected = `the store is expected to be ${flags.expect ?? "linearizable (--expect, or promises in the file, changes that)"}`;
   process.stdout.write(`${[...describePreflight(result), expected].join("\n")}\n\n`);
-  const nodes = flags.start === undefined || flags.first !== undefined ? null : Number(flags.nodes ?? 3);
   return {
     suite: formatOwnSuite({ ...draft, ...learned }, { nodes, slowestMs: result.slowestMs }),
     steps: undefined,

@@ -9,7 +9,7 @@ export const OPENAPI_PATHS = ["/openapi.json", "/v3/api-docs", "/swagger.json", 
 
 /** Nodes use these among themselves, and a write to them would bypass replication. */
 const INTERNAL =
-  /replica|internal|sync|admin|raft|peer|gossip|hint|repair|local|config|debug|apply|cas\b|delete|remove/i;
+  /replica|internal|sync|admin|raft|peer|gossip|hint|repair|local|config|debug|apply|cas\b|delete|remove|reset|clear|flush/i;
 
 interface Input {
   readonly name: string;

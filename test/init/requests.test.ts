@@ -67,7 +67,11 @@ test("OpenAPI: the write may be on one node only, and requests between nodes are
   const parameters = [{ name: "item", in: "path", required: true }];
   const requestBody = { content: { "application/json": { schema: { properties: { value: { type: "integer" } } } } } };
   const follower = {
-    paths: { "/sync/{item}": { put: { parameters, requestBody } }, "/items/{item}": { get: { parameters } } },
+    paths: {
+      "/reset": { post: {} },
+      "/sync/{item}": { put: { parameters, requestBody } },
+      "/items/{item}": { get: { parameters } },
+    },
   };
   const leader = { paths: { "/items/{item}": { parameters, put: { requestBody } } } };
   expect(readOpenApi([follower, null])).toBeNull();
