@@ -35,6 +35,7 @@ export function formatSummary(verdict: RunVerdict, violations: readonly Illustra
     ...(picture.length === 0 ? [] : ["", ...picture]),
     "",
     ...(picture.length === 0 ? formatMeasurements(verdict, columns) : []),
+    ...describeConvergence(verdict, violations[0]).flatMap((text) => formatField("also", text, columns)),
     ...(strongest === null ? [] : [`  provides   ${strongest}`]),
     ...(lostWrites === null || lostWrites.count === 0 ? [] : [`  lost       ${describeLostWrites(lostWrites)}`]),
     ...verdicts.filter(hasAllowedExits).flatMap(({ because }) => formatField("exits", because, columns)),
@@ -43,6 +44,20 @@ export function formatSummary(verdict: RunVerdict, violations: readonly Illustra
       : []),
   ].join("\n");
 }
+
+/** A stale read may be intended, and must not hide that replicas never caught up. */
+const describeConvergence = (
+  { status, verdicts, claims }: RunVerdict,
+  first: IllustratedViolation | undefined,
+): readonly string[] =>
+  status !== "invalid" ||
+  !claims.includes("converges") ||
+  first === undefined ||
+  first.violation.checker === "converges"
+    ? []
+    : verdicts
+        .filter((verdict) => verdict.checker === "converges" && verdict.status !== "valid")
+        .map(({ because }) => truncate(because, 260));
 
 /** Beside a counterexample they would only distract. */
 function formatMeasurements(verdict: RunVerdict, columns: number): readonly string[] {

@@ -31,6 +31,24 @@ event     0         1          3            5
   );
 });
 
+test("a stale read does not hide that the replicas have diverged", () => {
+  const history = pairEvents(eventsOfPicture("0: |-w1-| |-w2-|\n1:               |-r1-|"));
+  const stale = judgeHistory(history, { ...OPTIONS, claims: ["linearizable"] });
+  const diverged = {
+    checker: "converges",
+    status: "unknown",
+    because: "Replicas disagree on 1 key.",
+    witness: [],
+    details: null,
+  } as const;
+  const verdict = {
+    ...stale,
+    claims: ["linearizable", "converges"],
+    verdicts: [...stale.verdicts.filter(({ checker }) => checker !== "converges"), diverged],
+  };
+  expect(summarize({ history, verdict })).toContain("  also       Replicas disagree on 1 key.");
+});
+
 test("a write skew names the clients and the writes that they missed", () => {
   const text = summarize(brokenRun("G2-item"));
   expect(text).toContain(
