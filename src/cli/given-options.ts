@@ -74,7 +74,7 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
   if (isGiven(command, "db")) return [];
   const { findProjectDatabase } = await import("../spec/database.js");
   const project = await findProjectDatabase();
-  if (project === null) return [];
+  if (project === null) return requireNoComposeFile(command);
   const given = listGivenOptions(command).map(toKebabCase);
   const settingOf = (text: string): string | undefined => text.split("=")[0];
   const settings = (command.opts<{ set?: readonly string[] }>().set ?? []).map(settingOf);
@@ -96,4 +96,16 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
   if (!HAS_PRIVATE_NETWORK)
     process.stderr.write(`testing the database of ${project.file} (--db reference selects the reference store)\n`);
   return args;
+}
+
+/** Beside a store that `kvtest init` has not described yet, a pass of the reference store would be taken for its own. */
+async function requireNoComposeFile(command: Command): Promise<readonly []> {
+  if (["simulate", "mode"].some((name) => isGiven(command, name)) || command.name() === "doctor") return [];
+  const { findComposeFile } = await import("../config/compose.js");
+  const file = findComposeFile(".");
+  if (file === null) return [];
+  throw new UsageError(`there is a ${file} here, but no kvtest.config.yaml:`, [
+    "to test this store, run: npx kvtest init",
+    "to test the reference store, add: --db reference",
+  ]);
 }

@@ -82,9 +82,12 @@ test.runIf(HAS_NAMESPACES).each([
 test.runIf(HAS_NAMESPACES)(
   "followers that join only once start after the leader, and their stale reads are found",
   async () => {
-    const { exitCode, stdout, stderr } = await runIn(copyStore("join-once"), [], isInvalid);
+    const dir = copyStore("join-once");
+    const { exitCode, stdout, stderr } = await runIn(dir, ["--faults", "at 3s pause leader for 200ms"], isInvalid);
     expect(exitCode, stdout + stderr).toBe(1);
     expect(stdout).toContain("stale read");
+    // The leader is the node that accepts writes.
+    expect(readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8")).toMatch(/"f":"pause".*"nodes":\["n1"\]/);
   },
 );
 
@@ -127,4 +130,9 @@ test.runIf(HAS_NAMESPACES && hasPodman)("the programs come from the image if pod
     execFileSync("podman", ["rmi", ...built.split("\n").filter(Boolean), base]);
     rmSync(cache, { recursive: true });
   }
+});
+
+test("beside a Compose file without a definition, the reference store is not tested unasked", async () => {
+  const { exitCode, stderr } = await kvtestHere(["run", "--nemesis", "partition"], copyStore("semi-sync"));
+  expect([exitCode, stderr]).toEqual([254, expect.stringContaining("npx kvtest init")]);
 });
