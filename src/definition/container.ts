@@ -81,7 +81,7 @@ async function findPrograms({ image: name = "", build, programs }: Container, sa
       return { config, image, layers: [image.root], notes: [] };
     } catch (error) {
       if (programs === "image" || !(error instanceof ProgramError)) throw error;
-      why = ` (${error.message.slice(0, 200)})`;
+      why = ` (${error.message.length > 120 ? `${error.message.slice(0, 120).replace(/\s\S*$/, "")} ...` : error.message})`;
     }
   const note = (base: string): string => `the programs of this machine stand in for ${base}${why}`;
   if (build === undefined) return { config: guessConfig(name), image: null, layers: [], notes: [note(name)] };
