@@ -8,7 +8,8 @@
  * It runs for invalid verdicts only, and its cost is proportional to the size of the history.
  */
 
-import { formatValue } from "./history/canonical.js";
+import { canonical, formatValue } from "./history/canonical.js";
+import { ZEROS } from "./history/initial.js";
 import type { Json } from "./history/event.js";
 import type { History, Operation } from "./history/operation.js";
 import { columnsFrom, columnsOf, FAIL, historyOf, OK, withUnknownOutcome } from "./history/operation-columns.js";
@@ -181,20 +182,29 @@ function doubledWrites(
   };
 }
 
-/** Operations that returned a value and completed before another client began to write it. */
+/** Operations that returned a value and completed before its write began. */
 function earlyReads(history: History, isValid: (other: History) => boolean): Suspicion | null {
-  const rows = transactionsOf(history) === null ? earlyRegisterReads(history) : earlyTransactions(history);
-  const operations = rows.map((row) => columnsOf(history).operation(row));
-  // In a history without times, all events have the time 0.
-  const hasTimes = rows.length > 0 && history.operations.some(({ invokedTime }) => invokedTime !== 0);
-  if (!hasTimes || !isValid(withUnknownOutcome(history, rows))) return null;
-  return {
-    because: `${describeAll(operations, "returned a value before its write began")}: do the times come from the clocks of several machines?`,
-    operations: invocationsOf(operations),
+  const columns = columnsOf(history);
+  const suspect = (rows: readonly number[], question: string): Suspicion | null => {
+    if (rows.length === 0 || !isValid(withUnknownOutcome(history, rows))) return null;
+    const operations = rows.map((row) => columns.operation(row));
+    const because = `${describeAll(operations, "returned a value before its write began")}: ${question}?`;
+    return { because, operations: invocationsOf(operations) };
   };
+  const hasTransactions = transactionsOf(history) !== null;
+  const all = hasTransactions ? [] : earlyRegisterReads(history, "any");
+  const [text = "", ...others] = new Set(all.map((row) => canonical(columns.operation(row).result)));
+  const isUnset = columns.initial.size === 0 && (history.run?.length ?? 0) === 0;
+  if (isUnset && ZEROS.has(text) && others.length === 0)
+    return suspect(all, `is that the initial value (--initial ${text === "0" ? text : `'${text}'`})`);
+  // One client has one clock. In a history without times, all events have the time 0.
+  const rows = hasTransactions ? earlyTransactions(history) : earlyRegisterReads(history, "other");
+  const hasTimes = rows.length > 0 && history.operations.some(({ invokedTime }) => invokedTime !== 0);
+  return hasTimes ? suspect(rows, "do the times come from the clocks of several machines") : null;
 }
 
-function earlyRegisterReads(history: History): readonly number[] {
+/** `writers`: the clients whose writes count, seen from the reader. */
+function earlyRegisterReads(history: History, writers: "any" | "other"): readonly number[] {
   const { count, names, f, key, keys, type, value, result, values, invoked, completed, initial, process } =
     columnsOf(history);
   const [read, write, cas] = ["read", "write", "cas"].map((name) => names.indexOf(name));
@@ -213,7 +223,8 @@ function earlyRegisterReads(history: History): readonly number[] {
   for (let row = 0; row < count; row++) {
     if (f[row] !== read || type[row] !== OK) continue;
     const writer = begun.get(`${key[row]} ${result[row]}`) ?? -1;
-    if (writer !== -1 && invoked[writer]! > completed[row]! && process[writer] !== process[row]) early.push(row);
+    if (writer !== -1 && invoked[writer]! > completed[row]! && (writers === "any" || process[writer] !== process[row]))
+      early.push(row);
   }
   return early;
 }
