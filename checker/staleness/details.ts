@@ -28,7 +28,7 @@ export interface UnreadWriteDetails {
 
 /** The `details` of `checkStaleness`. */
 export interface StalenessDetails {
-  /** ok reads that were checked, and how many of them missed a write that had been acknowledged. */
+  /** ok reads that were checked, without the fresh ones of the final phase of a run, and how many of them missed a write that had been acknowledged. */
   readonly reads: number;
   readonly stale: number;
   /** Reads that missed no acknowledged write, but one that another read had already returned. They are not stale. */

@@ -12,6 +12,7 @@ import { type Register, registersOf } from "../history/registers.js";
 import { measureVisibility } from "./visibility.js";
 import { wilsonInterval } from "./wilson.js";
 import { formatCount } from "../base/text.js";
+import { countMainOperations } from "../run/run-record.js";
 
 /** Maximum number of stale reads in the details. */
 const WORST_MAX = 1000;
@@ -36,11 +37,12 @@ const LOST_MAX = 100;
  */
 export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
   const registers = registersOf(history);
+  const mainCount = countMainOperations(history);
   const tally: Tally = { reads: 0, ambiguous: 0, several: 0, inversions: 0, unwritten: null, found: [], lost: [] };
   for (const register of registers) {
     if (register.isForeign) tally.ambiguous += register.reads.length;
     else {
-      judgeReads(register, tally);
+      judgeReads(register, tally, mainCount);
       tally.lost.push(...findUnreadWrites(register));
     }
   }
@@ -76,7 +78,7 @@ interface Tally {
   readonly lost: UnreadWrite[];
 }
 
-const judgeReads = (register: Register, tally: Tally): void => {
+const judgeReads = (register: Register, tally: Tally, mainCount: number): void => {
   const bounds = computeReadBounds(register);
   for (let i = 0; i < bounds.overwriter.length; i++) {
     const position = bounds.overwriter[i]!;
@@ -85,6 +87,8 @@ const judgeReads = (register: Register, tally: Tally): void => {
       tally.unwritten = { count: (tally.unwritten?.count ?? 0) + 1, first };
       continue;
     }
+    // The many reads at the end of a run, when nothing is written, would lower the share of stale ones.
+    if (position === FRESH && register.readSpans.rows[i]! >= mainCount) continue;
     tally.reads++;
     if (bounds.candidates[i]! > 1) tally.several++;
     if (bounds.missed[i] !== FRESH) tally.found.push(describeStaleRead(register, bounds, i));

@@ -242,7 +242,7 @@ function recountKind(run: Run, kind: Kind) {
 }
 
 /** Only for distinct values, where each read has one write. */
-function recountStaleness({ all }: Run) {
+function recountStaleness({ all, calls }: Run) {
   const done = (call: Call): number =>
     call.completion.type === "ok" ? call.completion.index : Number.POSITIVE_INFINITY;
   const written = ({ invocation: { f, value } }: Call): unknown => (f === "cas" ? (value as unknown[])[1] : value);
@@ -264,6 +264,7 @@ function recountStaleness({ all }: Run) {
     const newer = ofKey.filter(({ invocation }) => invocation.index > (source === undefined ? -1 : seen.get(source)!));
     if (newer.some((write) => done(write) < read.invocation.index)) counts.stale++;
     else if (newer.some((write) => seen.get(write)! < read.invocation.index)) counts.inversions++;
+    else if (!calls.includes(read)) counts.reads--;
   }
   return counts;
 }
