@@ -112,7 +112,7 @@ export function describeAbsence(reply: ParsedReply, key: string, place: string |
   const { status, json, text } = reply;
   if (status === 404) return status;
   const withStatus: { readonly [field: string]: number } = isSuccess(status) ? {} : { status };
-  const phrase = NOT_FOUND.exec(text)?.[0];
+  const phrase = NOT_FOUND.exec(text.replaceAll(key, ""))?.[0];
   if (phrase !== undefined) return isSuccess(status) ? phrase : { status, text: phrase };
   if (status >= 500) return null;
   const members = listMembers(json ?? null, key).slice(1);

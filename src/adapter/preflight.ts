@@ -318,7 +318,7 @@ class Preflight {
   }
 
   async #readMissingKey(): Promise<readonly Keyed[]> {
-    const missing = { writer: "", key: `${this.#options.keyPrefix}missing`, value: 0 };
+    const missing = { writer: "", key: `${this.#options.keyPrefix}u`, value: 0 };
     const isAbsent = ({ value }: Attempt): boolean => value === null;
     const reads = await this.#repeat(this.#result.readers, (node) => this.#read(node, missing), {
       isDone: (read) => hasSucceeded(read) || isRefused(read),
