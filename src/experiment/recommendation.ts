@@ -83,7 +83,7 @@ export function recommendSetting({ settings, faults, finished, planned }: SweepS
     sentences: [
       isGuaranteed
         ? describeGuarantees(chosen)
-        : `${nameOf(chosen)} is the best setting without a violation in these runs, which does not make it safe: ${describeRisks(chosen)}.`,
+        : `${nameOf(chosen)} is the best setting in which no violation of that was seen, which does not make it safe: ${describeRisks(chosen)}.`,
       ...chosen.problems.slice(0, 1).map((problem) => `One of its runs is inconclusive: ${problem}`),
       describeCost(chosen, working, faults),
       ...(faults.length === 0 || settings.length < 2

@@ -61,7 +61,11 @@ export function findLoss(missed: MissedWrite, { history, faults, lostWrites }: R
     if (written.some(isWrite)) rewrittenAt = Math.min(rewrittenAt, op.invoked);
     if (written.some(isStale)) isRestored = true;
     if (!acceptsWrites && op.type === "ok" && op.node === read.node && isUpdate(op)) acceptsWrites = true;
-    if (op.invoked < read.invoked) continue;
+    if (op.invoked < read.invoked) {
+      // Another replica may have answered with it at the same time.
+      if (endOf(op) > read.invoked && endOf(op) < rewrittenAt && returned.some(isWrite)) return null;
+      continue;
+    }
     for (const result of returned) {
       // A list keeps its elements, so nothing replaces one.
       const isList = op.f === "txn" && isArray(result);

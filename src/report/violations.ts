@@ -744,7 +744,11 @@ const describeWitness = (verdict: Verdict<unknown>, context: Context): Illustrat
       pattern:
         PATTERNS[checker] ??
         definitionOf({ name: checker })?.violation ??
-        (checker.includes(" ") ? "limit missed" : `not ${checker}`),
+        (/[<>=]|^converges within /.test(checker)
+          ? "limit missed"
+          : checker.includes(" ")
+            ? "violated"
+            : `not ${checker}`),
       key,
       operations: shown.map(({ invoked }) => invoked),
       time: Math.max(0, ...shown.map(({ start }) => start)),

@@ -148,7 +148,7 @@ const OWN = [1, 2, 3].map((w) => ({ setting: { set: `WRITE_QUORUM=${w}` }, ms: w
 test("no setting of a database that promises nothing is called safe", async () => {
   const report = sweep({ nemesis: "kill" }, OWN, defineStore());
   expect(report.text).toContain(
-    "No setting guarantees fresh reads and durable writes. WRITE_QUORUM=2 is the best setting without a violation in these runs, which does not make it safe: stale reads are not ruled out (not seen in 1,000 reads)",
+    "No setting guarantees fresh reads and durable writes. WRITE_QUORUM=2 is the best setting in which no violation of that was seen, which does not make it safe: stale reads are not ruled out (not seen in 1,000 reads)",
   );
   const page = await renderSweep(report);
   expect(page).toContain('<a href="runs/run-0/report.html"><span class="verdict invalid">');

@@ -283,7 +283,7 @@ function checkTitle(found: Found): void {
     if (pattern.startsWith("stale") && read.node === write.node && /kill/i.test(textOf(violation)))
       check(
         !wasStoppedBetween(found, write, read) ||
-          calls.some((call) => call.begin > read.begin && readsOf(call, key).includes(missed.value)),
+          calls.some((call) => call.end > read.begin && readsOf(call, key).includes(missed.value)),
         "a write that a crash lost",
       );
   } else if (pattern === "new-old inversion" || pattern === "conflicting reads") {
