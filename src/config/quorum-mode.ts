@@ -238,17 +238,19 @@ function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
   const isStrict =
     tombstoneConfirm !== false && listWeakSettings(protocol, nodes).every(({ option }) => option === "--mode quorum");
   const unit = `of ${replicas} replicas`;
+  // A write from a node whose clock is behind loses against an older one.
+  const condition = protocol.versioning === "lww" || protocol.siblings === "lww" ? ", if clocks agree" : "";
   return {
     meanings: {
       readQuorum: { unit, value: `reads ask ${readQuorum} ${unit}` },
       writeQuorum: { unit, value: `writes wait for ${writeQuorum} ${unit}` },
     },
-    ...(isStrict && { fresh: quorumScope === undefined ? "R + W > N" : "majorities overlap" }),
+    ...(isStrict && { fresh: `${quorumScope === undefined ? "R + W > N" : "majorities overlap"}${condition}` }),
     // A data centre may have a single node.
     ...(writeQuorum > 1 &&
       quorumScope !== "local" &&
       sloppyQuorum !== true && {
-        durable: `each write is on ${quorumScope === undefined ? writeQuorum : "several"} disks`,
+        durable: `each write is on ${quorumScope === undefined ? writeQuorum : "several"} disks${condition}`,
       }),
   };
 }

@@ -84,6 +84,9 @@ export function recommendSetting({ settings, faults, finished, planned }: SweepS
       isGuaranteed
         ? describeGuarantees(chosen)
         : `${nameOf(chosen)} is the best setting in which no violation of that was seen, which does not make it safe: ${describeRisks(chosen)}.`,
+      ...chosen.properties
+        .filter(({ isExpected, state }) => !isExpected && state === "violated")
+        .map(({ name, text }) => `It has a violation that was not part of the question: ${name} (${text}).`),
       ...chosen.problems.slice(0, 1).map((problem) => `One of its runs is inconclusive: ${problem}`),
       describeCost(chosen, working, faults),
       ...(faults.length === 0 || settings.length < 2

@@ -79,7 +79,7 @@ test("quorums that do not overlap are not recommended, although no stale read wa
     "guaranteed, guaranteed",
   ]);
   expect(text).toBe(
-    "Use R=2 W=2. R=2 W=2 (reads ask 2 of 3 replicas, writes wait for 2 of 3 replicas) guarantees fresh reads (R + W > N) and durable writes (each write is on 2 disks). " +
+    "Use R=2 W=2. R=2 W=2 (reads ask 2 of 3 replicas, writes wait for 2 of 3 replicas) guarantees fresh reads (R + W > N, if clocks agree) and durable writes (each write is on 2 disks, if clocks agree). " +
       "Its cost: in the median, a write takes 6.0 ms (2.0 ms with R=1 W=1) and a read takes 1.0 ms. During kill, writes were available 80.0 % of the time and reads 100 %. " +
       "If availability matters more, take R=3 W=1 (reads ask 3 of 3 replicas, writes wait for 1 of 3 replicas): reads and writes were available 100 % of the time, but lost writes are not ruled out (not seen in 1,000 writes).",
   );
@@ -183,4 +183,12 @@ test.each<[string, TestSource | string, Setting, readonly (keyof Guarantees)[]]>
   if (!source.ok) throw new Error(source.problems.join("; "));
   const { meanings: __, ...guarantees } = plan(source.value, setting).guarantees;
   expect(Object.keys(guarantees).sort()).toEqual(expected);
+});
+
+test("the advice mentions a violation of something that was not asked for", () => {
+  const checks = [
+    { checker: "linearizable", name: "linearizable", status: "invalid", because: "", isClaimed: true },
+  ] as const;
+  const { text } = sweep(QUORUM, [{ setting: quorums(2, 2), ms: 6, run: { checks: [...checks] } }]);
+  expect(text).toContain("not part of the question: linearizable (in 1 of 1 run)");
 });
