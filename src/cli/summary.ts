@@ -101,7 +101,11 @@ function describeOutcome(
   }
   const missing = worst.filter(isEvidence);
   if (status === "unknown" && missing.length > 0) {
-    const reasons = missing.map(({ because }) => capitalize(because.replace(/^Inconclusive: /, "")));
+    const thrown = worst.filter(({ because }) => because.startsWith("the checker failed"));
+    const reasons = [
+      ...missing.map(({ because }) => capitalize(because.replace(/^Inconclusive: /, ""))),
+      ...thrown.map(({ checker, because }) => `${checker}: ${because}`),
+    ];
     // After an interruption, the faults that did not begin are no news.
     const isInterrupted = reasons[0]?.includes("was interrupted") === true;
     return { title: "inconclusive", cause: reasons.slice(0, isInterrupted ? 1 : undefined).join(" "), picture: [] };
