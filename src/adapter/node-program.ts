@@ -22,6 +22,7 @@ import { type FaultKind, REAL_TIME } from "../../nemesis/index.js";
 import { poll } from "../../nemesis/timeout.js";
 import type { NodeProgram, RunningNode } from "../cluster/node-program.js";
 import type { HttpTemplate } from "../definition/http-template.js";
+import { addSecrets } from "../core/secrets.js";
 
 const READY_TIMEOUT_MS = 15_000;
 const FORMED_REQUEST_TIMEOUT_MS = 3_000;
@@ -68,7 +69,12 @@ export function createExternalProgram({
   return {
     launch: (spec, earlier) => {
       const node = join({ ...addPorts(spec), peers: spec.peers.map(addPorts), isRestart: earlier !== null });
-      return { cwd, ...resolveLaunchCommand(database, node), withoutRoot };
+      const command = resolveLaunchCommand(database, node);
+      const { env = {}, args = [] } = command;
+      // The node may log them without their names.
+      addSecrets(env);
+      for (const [i, flag] of args.entries()) if (flag.startsWith("-")) addSecrets({ [flag]: args[i + 1] });
+      return { cwd, ...command, withoutRoot };
     },
     closed: database.closed,
     describeNode: (name) => ({ ...resolveNode(database, name), mayExit: database.mayExit }),
