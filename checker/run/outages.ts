@@ -17,7 +17,8 @@ export interface OutageBounds {
 
 /**
  * The outages of the operations in `rows`, ascending and disjoint. An outage lies between two successes, and needs an
- * operation that began between them and failed, timed out or stalled. A time without operations is no outage.
+ * operation that began between them and failed or timed out, or the middle of one that stalled. A time without operations
+ * is no outage.
  *
  * It began between the last success and the first such operation: at a fault that began then, otherwise in the middle.
  * The same holds for its end. So its length does not depend on the rate. Without a later success or end of a fault,
@@ -32,15 +33,17 @@ export function findOutages(columns: LatencyColumns, rows: readonly number[], bo
   // By the number of earlier successes.
   const gaps = new Map<number, { first: number; last: number; weight: number }>();
   for (const row of troubled) {
-    const before = countAtMost(successes, startMs[row]!);
+    // Answers that were on their way may arrive just after a stall began.
+    const before = countAtMost(successes, result[row] === STALLED ? (startMs[row]! + endMs[row]!) / 2 : startMs[row]!);
     const gap = gaps.get(before) ?? { first: startMs[row]!, last: 0, weight: 0 };
     gap.last = Math.max(gap.last, endMs[row]!);
     gap.weight += result[row] === ABORTED ? 1 : ABORTS_MIN;
     gaps.set(before, gap);
   }
-  return [...gaps].flatMap(([before, { first, last, weight }]) => {
+  return [...gaps].flatMap(([before, { first: earliest, last, weight }]) => {
     if (weight < ABORTS_MIN) return [];
     const [previous, next] = [successes[before - 1], successes[before]];
+    const first = Math.max(earliest, previous ?? 0);
     const begin = faultBegins[countAtMost(faultBegins, first) - 1] ?? Number.NEGATIVE_INFINITY;
     const end = faultEnds[countBelow(faultEnds, last)] ?? Number.POSITIVE_INFINITY;
     const from = begin >= (previous ?? span.fromMs) ? begin : previous === undefined ? 0 : (previous + first) / 2;

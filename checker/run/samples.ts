@@ -5,6 +5,7 @@ import { memoize } from "../base/memoize.js";
 import type { History } from "../history/operation.js";
 import { columnsOf, FAIL, INFO, NEVER, OK, type OperationColumns } from "../history/operation-columns.js";
 import { quantile, sortNumbers } from "../quantile.js";
+import { faultIntervals, type Interval, mergeIntervals, overlapsAny } from "./fault-times.js";
 import {
   ABORTED,
   type LatencyColumns,
@@ -22,9 +23,9 @@ import { effectsOfRow } from "./vacuity.js";
 
 /** Shorter waits are latency, not an outage. */
 export const OUTAGE_MIN_MS = 200;
-/** An answer is slow if it also took this many times the median of its kind, over all clients and for its own. */
+/** An answer is slow if it also took this many times the median of its kind outside faults, over all clients and for its own. */
 const SLOW_FACTOR = 10;
-const OWN_SAMPLES_MIN = 3;
+const SAMPLES_MIN = 3;
 
 /** One entry per operation of the history. An operation without a completion lasts until the last event. */
 export interface Samples extends LatencyColumns {
@@ -62,12 +63,17 @@ export const classifyOperations = memoize((history: History): Samples => {
   const result = new Uint8Array(count).fill(UNMEASURED);
   const isRejected = new Uint8Array(count);
   const client = identifyClients(columns, record);
+  const faults = listFaultTimes(history.faults, lastMs);
+  const stops = listFaultTimes(
+    history.faults.filter((fault) => STOPPING_FAULT.test(fault.f)),
+    lastMs,
+  );
   for (const own of [rows.read, rows.write]) {
     for (const row of own) {
       result[row] = classifyResult(columns, row, endMs[row]! - startMs[row]!);
       isRejected[row] = Number(result[row] === REJECTED || result[row] === ABORTED);
     }
-    markSlowAnswers({ startMs, endMs, result, client }, own);
+    markSlowAnswers({ startMs, endMs, result, client }, own, { faults, stops });
   }
   const unsent = countUnsent(history, columns);
   const blocked = Uint32Array.from(isWrite, (writes, row) => unsent?.[writes === 1 ? "write" : "read"][row] ?? 0);
@@ -103,24 +109,48 @@ function classifyResult({ type, f, names, completed, errors }: OperationColumns,
   return ms >= OUTAGE_MIN_MS || TIMEOUT.test(errorName(error)) ? TIMED_OUT : REFUSED;
 }
 
+/** These faults stop the service. Others, such as a delay, can make all answers late without stopping it. */
+const STOPPING_FAULT = /pause|partition|kill/;
+/** The share of an operation's time, at each end, in which answers to other clients show no service. */
+const EDGE_SHARE = 0.1;
+
+function listFaultTimes(faults: History["faults"], endMs: number): readonly Interval[] {
+  return mergeIntervals(faultIntervals(faults, endMs, ({ time }) => time / 1e6));
+}
+
 /** `rows`: the operations of one kind. */
 function markSlowAnswers(
   { startMs, endMs, result, client }: Pick<Samples, "startMs" | "endMs" | "client"> & { readonly result: Uint8Array },
   rows: readonly number[],
+  { faults, stops }: { readonly faults: readonly Interval[]; readonly stops: readonly Interval[] },
 ): void {
   const isAnswered = (row: number): boolean => result[row] !== TIMED_OUT && result[row]! < REFUSED;
   const answerMs = (row: number | undefined): number =>
     row !== undefined && isAnswered(row) ? endMs[row]! - startMs[row]! : 0;
   if (rows.every((row) => answerMs(row) < OUTAGE_MIN_MS)) return;
-  const findMedian = (some: readonly number[]) => quantile(sortNumbers(some.filter(isAnswered).map(answerMs)), 0.5);
-  const median = findMedian(rows);
-  for (const own of groupByClient(client, rows).values()) {
+  const findMedian = (some: readonly number[]): number | null =>
+    some.length < SAMPLES_MIN ? null : quantile(sortNumbers(some.map(answerMs)), 0.5);
+  const findMedians = (some: readonly number[]) => {
+    const answered = some.filter(isAnswered);
+    const calm = findMedian(answered.filter((row) => !overlapsAny(faults, startMs[row]!, endMs[row]!)));
+    return { calm: calm ?? 0, usual: calm ?? findMedian(answered) };
+  };
+  const answers = sortNumbers(rows.filter(isAnswered).map((row) => endMs[row]!));
+  const wasStopped = (row: number): boolean => {
+    const [from, to, edge] = [startMs[row]!, endMs[row]!, EDGE_SHARE * answerMs(row)];
+    return overlapsAny(stops, from, to) && countBelow(answers, from + edge) === countBelow(answers, to - edge);
+  };
+  const all = findMedians(rows);
+  for (const group of groupByClient(client, rows).values()) {
     // A client in a distant data centre is always slower than the others.
-    const usualMs = Math.max(median, own.length < OWN_SAMPLES_MIN ? 0 : findMedian(own));
-    for (const [i, row] of own.entries()) {
+    const own = findMedians(group);
+    const usualMs = Math.max(all.usual ?? Number.POSITIVE_INFINITY, own.usual ?? 0);
+    for (const [i, row] of group.entries()) {
       const ms = answerMs(row);
-      if (ms >= OUTAGE_MIN_MS && ms >= SLOW_FACTOR * usualMs)
-        result[row] = Math.max(answerMs(own[i - 1]), answerMs(own[i + 1])) > ms / 2 ? SLOW : STALLED;
+      if (ms < OUTAGE_MIN_MS) continue;
+      if (ms >= SLOW_FACTOR * Math.max(all.calm, own.calm) && wasStopped(row)) result[row] = STALLED;
+      else if (ms >= SLOW_FACTOR * usualMs)
+        result[row] = Math.max(answerMs(group[i - 1]), answerMs(group[i + 1])) > ms / 2 ? SLOW : STALLED;
     }
   }
 }

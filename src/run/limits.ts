@@ -4,6 +4,7 @@ import type { History } from "../../checker/history/operation.js";
 import type { Checker, RunVerdict } from "../../checker/judge.js";
 import { OPERATION_KINDS, type OperationKind } from "../../checker/run/performance-details.js";
 import { measurePerformance, selectOperations } from "../../checker/run/performance.js";
+import { OUTAGE_MIN_MS } from "../../checker/run/samples.js";
 import { type Limit, METRICS, parseExpectation } from "../config/expectation.js";
 import { readCheckerDetails } from "../report/findings.js";
 import { formatNumber, formatDuration, formatPercent, formatRate } from "../report/chart/format.js";
@@ -63,6 +64,13 @@ function compareLowerBound(limit: Limit, least: number, why: string): LimitResul
   const isUpperLimit = limit.comparison !== ">" && limit.comparison !== ">=";
   const holds = least < limit.bound ? null : !isUpperLimit;
   return { holds, value: least, explanation: `${describeValue(limit, least, "> ")} (${why})` };
+}
+
+/** Shorter waits count as latency, so a limit below that can be refuted, but not confirmed. */
+function compareOutage(limit: Limit, found: number | string): LimitResult {
+  const result = compare(limit, found);
+  if (result.holds !== true || limit.bound >= OUTAGE_MIN_MS || limit.comparison.startsWith(">")) return result;
+  return undecided(`waits below ${OUTAGE_MIN_MS} ms are not measured as outages; limit the latency instead, with max`);
 }
 
 /** Replicas are read in rounds, so they agreed at some time between the last round that differed and the next one. */
@@ -143,7 +151,7 @@ function measureKind(
     if (times.length === 0) return undecided(notMeasured);
     return impacts.some(({ impact }) => impact?.recoveryMs === null)
       ? compareLowerBound(limit, Math.max(...times), "not all clients were served again")
-      : compare(limit, Math.max(...times));
+      : compareOutage(limit, Math.max(...times));
   }
   const figures = selection.measure(during);
   if (figures === null) return undecided(noPeriod);
@@ -153,8 +161,8 @@ function measureKind(
     if (f !== undefined) return undecided("unsent operations are counted only as reads and writes");
     return compare(limit, ok + fail + info + unsent === 0 ? notMeasured : unsent / (ok + fail + info + unsent));
   }
-  if (metric === "throughput" || metric === "availability" || metric === "outage")
-    return compare(limit, figures[metric === "outage" ? "longestOutageMs" : metric] ?? notMeasured);
+  if (metric === "outage") return compareOutage(limit, figures.longestOutageMs ?? notMeasured);
+  if (metric === "throughput" || metric === "availability") return compare(limit, figures[metric] ?? notMeasured);
   if (latency === null) return undecided(`${notMeasured}: none succeeded or timed out`);
   const { ms, isLowerBound, hasFewSamples } = latency[metric];
   const result = isLowerBound ? compareLowerBound(limit, ms, "timeouts") : compare(limit, ms);

@@ -96,20 +96,28 @@ function readRun(events: readonly Event[]) {
   const calls = all.filter(({ invocation }) => invocation.index < final.index);
   const answered = (some: readonly (Call | undefined)[]): number[] =>
     some.flatMap((call) => (call === undefined || ["timeout", "refused"].includes(call.result) ? [] : took(call)));
-  for (const call of calls.filter((one) => answered([one])[0]! >= 200)) {
-    const alike = calls.filter(({ kind }) => kind === call.kind);
-    const own = alike.filter(({ client }) => client === call.client);
-    if (took(call) < 10 * Math.max(rank(answered(alike), 50), own.length < 3 ? 0 : rank(answered(own), 50))) continue;
-    const neighbours = answered([own[own.indexOf(call) - 1], own[own.indexOf(call) + 1]]);
-    call.result = neighbours.some((ms) => ms > took(call) / 2) ? "slow" : "stalled";
-  }
-  const span: Range = [calls[0]!.from, Math.min(calls[0]!.from + load.timeLimitMs, final.time / 1e6)];
   const faults = events
     .filter(({ phase }) => phase === "begin")
     .map(({ fault: id, f, time }) => {
       const end = events.find(({ phase, fault }) => phase === "end" && fault === id)!;
       return { id: id!, f, range: [time / 1e6, end.time / 1e6] as Range };
     });
+  const ranges = faults.map(({ range }) => range);
+  const stops = faults.filter(({ f }) => ["pause", "partition", "kill"].includes(f)).map(({ range }) => range);
+  const median = (some: readonly Call[]) => (answered(some).length < 3 ? null : rank(answered(some), 50));
+  const calm = (some: readonly Call[]) => median(some.filter((call) => !touches(call, ranges)));
+  for (const call of calls.filter((one) => answered([one])[0]! >= 200)) {
+    const alike = calls.filter(({ kind }) => kind === call.kind);
+    const own = alike.filter(({ client }) => client === call.client);
+    const [from, to] = [call.from + 0.1 * took(call), call.to - 0.1 * took(call)];
+    const isSilent = answered(alike.filter((other) => from <= other.to && other.to < to)).length === 0;
+    const usual = Math.max(calm(alike) ?? median(alike) ?? Number.POSITIVE_INFINITY, calm(own) ?? median(own) ?? 0);
+    const neighbours = answered([own[own.indexOf(call) - 1], own[own.indexOf(call) + 1]]);
+    if (took(call) >= 10 * usual) call.result = neighbours.some((ms) => ms > took(call) / 2) ? "slow" : "stalled";
+    if (isSilent && touches(call, stops) && took(call) >= 10 * Math.max(calm(alike) ?? 0, calm(own) ?? 0))
+      call.result = "stalled";
+  }
+  const span: Range = [calls[0]!.from, Math.min(calls[0]!.from + load.timeLimitMs, final.time / 1e6)];
   return { load, all, calls, span, faults };
 }
 
@@ -121,9 +129,12 @@ function findOutages({ faults }: Run, calls: readonly Call[], span: Range): Rang
   const troubled = calls.filter(({ result }) => ["stalled", "conflict", "timeout", "refused"].includes(result));
   return bounds.slice(1).flatMap((next, i) => {
     const previous = bounds[i]!;
-    const bad = troubled.filter(({ from }) => previous <= from && from < next);
+    const bad = troubled.filter(({ from, to, result }) => {
+      const at = result === "stalled" ? (from + to) / 2 : from;
+      return previous <= at && at < next;
+    });
     if (bad.length < 20 && bad.every(({ result }) => result === "conflict")) return [];
-    const [first, last] = [bad[0]!.from, Math.max(...bad.map(({ to }) => to))];
+    const [first, last] = [Math.max(previous, bad[0]!.from), Math.max(...bad.map(({ to }) => to))];
     const begins = faults
       .map(({ range }) => range[0])
       .filter((ms) => (i === 0 ? span[0] : previous) <= ms && ms <= first);

@@ -59,7 +59,7 @@ test("too few samples can refute a percentile, but not confirm it", () => {
 test("a limit that names neither reads nor writes must hold for each", () => {
   expect(measure("throughput of writes > 9/s")).toEqual([true, 3000 / 301]);
   expect(measure("throughput > 9/s")).toEqual([false, 2000 / 301]);
-  expect(measure("outage of writes < 1ms")).toEqual([true, 0]);
+  expect(measure("outage of writes < 200ms")).toEqual([true, 0]);
   // The read that timed out began after the success at 80 ms, and the next one succeeded at 150 ms.
   expect(measure("outage < 1ms")).toEqual([false, 50]);
   // Client 2 is not served during the partition.
@@ -81,6 +81,8 @@ test("a limit is undecided when there was nothing to measure", () => {
     "converges within 1s",
     "lost writes = 0",
     "unsent < 1 %",
+    "outage of writes < 199ms",
+    "outage of writes = 0ms",
     "availability of writes > 1 % during partition",
   ]) {
     expect(measure(text), text).toEqual([null, null]);

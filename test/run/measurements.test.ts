@@ -70,6 +70,15 @@ test("a leader that is cut off for 9 of 10 s misses all limits on its service", 
     expect(stdout.replace(/\s+/g, " ")).toContain(`${limit} of writes`);
 });
 
+test.each(["0s", "0.2s"])("a node that is frozen for 900 of every 905 ms from %s on is unavailable", async (at) => {
+  const load = "--time-limit 10 --rate 100 --timeout 3000 --write-quorum 0 --faults";
+  const { read, write } = await simulate(load, `at ${at} pause n1 flap=900ms/5ms for 9.8s`);
+  for (const { availability, longestOutageMs } of [read, write]) {
+    expect(availability).toBeLessThan(0.3);
+    expectWithinTenth(longestOutageMs, 900);
+  }
+});
+
 // The medians of the order statistics of five delays. With few keys, a later write of the same key would often overtake.
 test.each([
   [1, 129],

@@ -157,6 +157,14 @@ describe("an outage", () => {
     });
   });
 
+  test("includes one long wait after another if a partition stops all answers, but not if a delay slows them", () => {
+    const waits = Array.from({ length: 9 }, (_, i) => w(101 + 901 * i, 1001 + 901 * i, 1, { process: 0 }));
+    const faults = partition(100, 8210);
+    const delay = faults.map((event) => ({ ...event, f: "delay" }));
+    expect(writesOf([...steady(0, 50), ...waits], faults).availability).toBeLessThan(0.02);
+    expect(writesOf([...steady(0, 50), ...waits], delay).availability).toBe(1);
+  });
+
   test("does not end with a compare-and-set that fails, and includes endless aborts", () => {
     const mismatches = steady(1003, 2003, { process: 1, f: "cas", type: "fail", error: "mismatch" });
     const around = [...steady(0, 1000), ...steady(2000, 3000)];
