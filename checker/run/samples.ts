@@ -96,6 +96,10 @@ export const errorName = (error: string | undefined): string => /^[^\s:]*/.exec(
 const REJECTION = /mismatch|precondition|not-?found|does-?not-?exist|empty/i;
 const ABORT = /conflict|abort|rollback|serializ|deadlock/i;
 const TIMEOUT = /time-?out|timed|no-quorum|partial/i;
+/** The clients of external databases pause for 200 ms before they report these errors. */
+const PAUSED = /^(?:unreachable|not-leader|reset|crash)$/;
+const PAUSE_MS = 200;
+const CONNECTION_REFUSED = /^unreachable:.*refused/i;
 
 function classifyResult({ type, f, names, completed, errors }: OperationColumns, row: number, ms: number): number {
   if (type[row] === OK) return SERVED;
@@ -106,7 +110,9 @@ function classifyResult({ type, f, names, completed, errors }: OperationColumns,
     if (error === "" ? !["read", "write"].includes(names[f[row]!]!) : REJECTION.test(errorName(error))) return REJECTED;
     if (ABORT.test(errorName(error))) return ABORTED;
   }
-  return ms >= OUTAGE_MIN_MS || TIMEOUT.test(errorName(error)) ? TIMED_OUT : REFUSED;
+  if (CONNECTION_REFUSED.test(error)) return REFUSED;
+  const waitedMs = PAUSED.test(errorName(error)) ? ms - PAUSE_MS : ms;
+  return waitedMs >= OUTAGE_MIN_MS || TIMEOUT.test(errorName(error)) ? TIMED_OUT : REFUSED;
 }
 
 /** These faults stop the service. Others, such as a delay, can make all answers late without stopping it. */

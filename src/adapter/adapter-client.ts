@@ -35,7 +35,10 @@ export interface AdapterClientOptions {
   readonly onExchange?: (operation: number | undefined, exchange: Exchange) => void;
 }
 
-/** Nodes that are down or refuse operations answer at once. Their clients would take most operations from the others. */
+/**
+ * Nodes that are down or refuse operations answer at once. Their clients would take most operations from the others.
+ * checker/run/samples.ts allows for this pause.
+ */
 const REFUSED_DELAY_MS = 200;
 const REFUSALS: ReadonlySet<ErrorName> = new Set(["not-leader", "unreachable", "reset", "crash"]);
 const ERROR_LENGTH_MAX = 2_000;

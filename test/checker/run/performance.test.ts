@@ -115,6 +115,14 @@ describe("latency", () => {
     });
   });
 
+  test("leaves out refusals that the client reported after its pause, but not a connection that timed out", () => {
+    const samplesWith = (ms: number, error: string) =>
+      writesOf([w(0, 50, 1), w(100, 100 + ms, 1, { type: "fail", error })]).latency?.samples;
+    expect(samplesWith(450, "unreachable: connect ECONNREFUSED")).toBe(1);
+    expect(samplesWith(220, "not-leader: ask n2")).toBe(1);
+    expect(samplesWith(700, "unreachable: connect ETIMEDOUT")).toBe(2);
+  });
+
   test("includes what a stuck client could not send", () => {
     const around = [...steady(0, 1000), ...steady(2010, 3000)];
     const timedOut = [...around, w(1000, 2000, 1, TIMEOUT)];
