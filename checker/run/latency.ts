@@ -17,7 +17,7 @@ export const REJECTED = 4;
 export const ABORTED = 5;
 /** It failed quickly, without being processed. */
 export const REFUSED = 6;
-/** It was not part of the main phase, or had just begun when the history ended. */
+/** It began during start-up or after the main phase, or had just begun when the history ended. */
 export const UNMEASURED = 7;
 
 /** One entry per operation, in order of invocation. The report's page has the same columns. */

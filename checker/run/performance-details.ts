@@ -91,7 +91,7 @@ export interface FaultFigures extends TimeRange, ByKind<FaultImpact> {
 
 /** The result of `measurePerformance`. */
 export interface PerformanceDetails extends ByKind<KindFigures> {
-  /** The main phase, from its first operation. */
+  /** The main phase, from its first operation or the end of start-up. */
   readonly span: TimeRange | null;
   /** In the order of their beginnings. */
   readonly faults: readonly FaultFigures[];

@@ -124,7 +124,7 @@ class Selection {
 
   /** In the main phase, or in the periods of `findPeriods`. Null if there is no such period. */
   measure(during: string | null): Figures | null {
-    const { span, rows: all, endMs, isRejected, unsent } = this.#samples;
+    const { span, rows: all, startMs, endMs, isRejected, unsent } = this.#samples;
     const periods = during === null ? (span === null ? [] : [span]) : findPeriods(this.#history, during);
     if (during !== null && periods.length === 0) return null;
     const faults = during === "calm" ? findPeriods(this.#history, "faults") : periods;
@@ -134,6 +134,7 @@ class Selection {
     const counts = { ok: 0, fail: 0, info: 0 };
     for (const row of rows) counts[TYPES[type[row]!]!]++;
     const durationMs = sumLengths(periods);
+    const blockers = [...all.read, ...all.write].filter((row) => isIn(row) && startMs[row]! >= (span?.fromMs ?? 0));
     const done = this.#rows.filter((row) => type[row] === OK && overlapsAny(periods, endMs[row]!, endMs[row]!));
     const outages = intersectRanges(this.#outages, periods);
     const isKnown = span !== null && (outages.length > 0 || this.#showsService(rows));
@@ -141,8 +142,7 @@ class Selection {
       durationMs: span === null ? null : durationMs,
       ...counts,
       rejected: rows.filter((row) => isRejected[row] === 1).length,
-      unsent:
-        unsent && [...all.read, ...all.write].reduce((sum, row) => sum + (isIn(row) ? unsent[this.#kind][row]! : 0), 0),
+      unsent: unsent && blockers.reduce((sum, row) => sum + unsent[this.#kind][row]!, 0),
       throughput: span === null ? null : (1000 * done.length) / durationMs,
       latency: span === null ? null : measureLatency(this.#samples, rows),
       availability: isKnown ? measureAvailability([...this.#clientOutages.values()], periods) : null,

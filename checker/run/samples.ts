@@ -26,10 +26,12 @@ export const OUTAGE_MIN_MS = 200;
 /** An answer is slow if it also took this many times the median of its kind outside faults, over all clients and for its own. */
 const SLOW_FACTOR = 10;
 const SAMPLES_MIN = 3;
+/** A longer start-up, such as a first election, counts as an outage. */
+const START_UP_MAX_MS = 2000;
 
 /** One entry per operation of the history. An operation without a completion lasts until the last event. */
 export interface Samples extends LatencyColumns {
-  /** The main phase; null: it has no operations, or they have no times. */
+  /** The main phase, without start-up; null: it has no operations, or they have no times. */
   readonly span: TimeRange | null;
   /** The operations of the main phase, without dumps. */
   readonly rows: { readonly [kind in OperationKind]: readonly number[] };
@@ -79,9 +81,26 @@ export const classifyOperations = memoize((history: History): Samples => {
   const blocked = Uint32Array.from(isWrite, (writes, row) => unsent?.[writes === 1 ? "write" : "read"][row] ?? 0);
   const finalMs = (history.run?.findLast((event) => event.f === "final")?.time ?? 0) / 1e6;
   const toMs = Math.min(firstMs + (record?.load?.timeLimitMs ?? Number.POSITIVE_INFINITY), Math.max(lastMs, finalMs));
-  const span = toMs > firstMs ? { fromMs: firstMs, toMs } : null;
+  const latestMs = Math.min(
+    firstMs + Math.min(START_UP_MAX_MS, (toMs - firstMs) / 3),
+    faults[0]?.from ?? Number.POSITIVE_INFINITY,
+  );
+  const readyMs = Math.max(...[rows.read, rows.write].map((own) => findStartUpEnd({ startMs, endMs, result }, own)));
+  const fromMs = readyMs <= latestMs ? Math.max(firstMs, readyMs) : firstMs;
+  for (let row = 0; row < count && startMs[row]! < fromMs; row++) result[row] = UNMEASURED;
+  const span = toMs > fromMs ? { fromMs, toMs } : null;
   return { span, rows, isWrite, isRejected, client, startMs, endMs, result, blocked, unsent };
 });
+
+/** The first success among `rows`, if an operation that began earlier was not served at once. Otherwise 0. */
+function findStartUpEnd({ startMs, endMs, result }: Omit<LatencyColumns, "blocked">, rows: readonly number[]): number {
+  const firstMs = rows.reduce(
+    (ms, row) => (result[row]! <= STALLED ? Math.min(ms, endMs[row]!) : ms),
+    Number.POSITIVE_INFINITY,
+  );
+  const hasWaited = rows.some((row) => startMs[row]! < firstMs && [STALLED, TIMED_OUT, REFUSED].includes(result[row]!));
+  return hasWaited && firstMs < Number.POSITIVE_INFINITY ? firstMs : 0;
+}
 
 export function groupByClient(client: Int32Array, rows: readonly number[]): Map<number, number[]> {
   const groups = new Map<number, number[]>();

@@ -38,7 +38,7 @@ interface Call {
   readonly kind: Kind;
   readonly error: string;
   readonly unsent: { read: number; write: number };
-  result: "served" | "slow" | "stalled" | "mismatch" | "conflict" | "timeout" | "refused";
+  result: "served" | "slow" | "stalled" | "mismatch" | "conflict" | "timeout" | "refused" | "start-up";
 }
 
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
@@ -119,7 +119,21 @@ function readRun(events: readonly Event[]) {
     if (isSilent && touches(call, stops) && took(call) >= 10 * Math.max(calm(alike) ?? 0, calm(own) ?? 0))
       call.result = "stalled";
   }
-  const span: Range = [calls[0]!.from, Math.min(calls[0]!.from + load.timeLimitMs, final.time / 1e6)];
+  const [first, last] = [calls[0]!.from, Math.min(calls[0]!.from + load.timeLimitMs, final.time / 1e6)];
+  const ready = Math.max(
+    ...KINDS.map((kind) => {
+      const alike = calls.filter((call) => call.kind === kind);
+      const served = alike.filter(({ result }) => ["served", "slow", "stalled"].includes(result));
+      const at = Math.min(...served.map(({ to }) => to));
+      const waited = alike.filter(
+        ({ from, result }) => from < at && ["stalled", "timeout", "refused"].includes(result),
+      );
+      return served.length > 0 && waited.length > 0 ? at : first;
+    }),
+  );
+  const isStartUp = ready - first <= Math.min(2000, (last - first) / 3) && ranges.every(([from]) => ready <= from);
+  const span: Range = [isStartUp ? ready : first, last];
+  for (const call of calls) if (call.from < span[0]) call.result = "start-up";
   return { load, all, calls, span, faults };
 }
 
@@ -162,7 +176,8 @@ function recountLatency(calls: readonly Call[]) {
   return { samples: timed.length, p50: at(50, 10), p95: at(95, 20), p99: at(99, 100), max: at(100, 10), mean };
 }
 
-const showsService = (calls: readonly Call[]): boolean => calls.some(({ result }) => result !== "mismatch");
+const showsService = (calls: readonly Call[]): boolean =>
+  calls.some(({ result }) => result !== "mismatch" && result !== "start-up");
 const toTimes = ([fromMs, toMs]: Range) => ({ fromMs, toMs });
 
 function recountKind(run: Run, kind: Kind) {
@@ -197,7 +212,9 @@ function recountKind(run: Run, kind: Kind) {
       fail: count("fail"),
       info: count("info"),
       rejected: some.filter(({ error }) => error === "mismatch" || error === "conflict").length,
-      unsent: sum(run.calls.filter(isIn).map(({ unsent }) => unsent[kind])),
+      unsent: sum(
+        run.calls.filter((call) => isIn(call) && call.result !== "start-up").map(({ unsent }) => unsent[kind]),
+      ),
       throughput: (1000 * done.length) / length(periods),
       latency: recountLatency(some),
       availability: isKnown ? available(clients, periods) : null,
@@ -333,8 +350,7 @@ export function recountFigures(dir: string): readonly string[] {
 
   // Every operation that was due was sent or counted, except for those that still waited at the end.
   const { rate, timeLimitMs, clients } = run.load;
-  const missing =
-    (rate * timeLimitMs) / 1000 - run.calls.length - kinds.read.figures.unsent - kinds.write.figures.unsent;
+  const missing = (rate * timeLimitMs) / 1000 - sum(run.calls.map(({ unsent }) => 1 + unsent.read + unsent.write));
   expect(missing, dir).toBeGreaterThanOrEqual(0);
   expect(missing, dir).toBeLessThanOrEqual(Math.max(rate / 10, clients) + 1);
 

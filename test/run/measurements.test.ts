@@ -104,6 +104,14 @@ test("with all followers in the quorum, reads from them are inversions but never
   expect(fresh?.inversions).toBeGreaterThan(10);
 });
 
+test("the first election of a healthy cluster is no outage", async () => {
+  const { read, write } = await simulate("--mode raft --time-limit 10 --rate 100");
+  for (const figures of [read, write]) {
+    expect(figures).toMatchObject({ availability: 1, longestOutageMs: 0 });
+    expect(figures.latency?.p99.ms).toBeLessThan(50);
+  }
+});
+
 test("after all nodes were killed, the time to recover is that of an election", async () => {
   const run = "--mode raft --nodes 3 --rate 100 --time-limit 5 --faults".split(" ");
   const recover = async (limit: string) =>

@@ -217,6 +217,17 @@ describe("an outage", () => {
   });
 });
 
+test("start-up is left out, unless it is long or reaches a fault", () => {
+  const upAt = (ms: number, end: number) => [...steady(0, ms, REFUSED), ...steady(ms, end)];
+  expect(measurePerformance(history(upAt(500, 3000)))).toMatchObject({
+    span: { fromMs: 502 },
+    write: { availability: 1, fail: 50 },
+  });
+  expect(writesOf(upAt(500, 3000), partition(400, 450)).unavailableMs).toBeGreaterThan(490);
+  expect(writesOf(upAt(1500, 3000)).availability).toBeCloseTo(0.5, 2);
+  expect(writesOf(upAt(2500, 10_000)).availability).toBeCloseTo(0.75, 2);
+});
+
 test("quantiles are by nearest rank, sorted as numbers", () => {
   const ascending = sortNumbers([10, 9, 100, 1]);
   expect([...ascending]).toEqual([1, 9, 10, 100]);
