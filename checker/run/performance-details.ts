@@ -80,6 +80,8 @@ export interface FaultImpact {
   readonly outageMs: number;
   /** From the end of the fault until every client was served again. Null: not before the main phase ended. */
   readonly recoveryMs: number | null;
+  /** Another fault was active before that. `recoveryMs` is only the time until then. */
+  readonly isCut?: true;
 }
 
 /** A kind is null if none of its operations was in progress during the fault or its outages. */

@@ -77,9 +77,12 @@ function describeWorstPlaces({ nodes, datacenters }: KindFigures): string {
   return ` (${formatPercent(worst.availability!)} ${datacenters.length > 0 ? "in" : "on"} ${worst.name})`;
 }
 
+/** A fault with less of an outage only happened to touch it. */
+const CAUSE_MIN_MS = 100;
+
 function describeCauses(faults: readonly FaultFigures[], { outages }: KindFigures, kind: OperationKind): string {
   if (faults.length === 0) return "";
-  const causes = faults.filter((fault) => (fault[kind]?.outageMs ?? 0) > 0);
+  const causes = faults.filter((fault) => (fault[kind]?.outageMs ?? 0) >= CAUSE_MIN_MS);
   const [first] = causes;
   if (first === undefined) return ", outside faults";
   const noun = causes.every(({ f }) => f === first.f) && /^(partition|kill|pause)$/.test(first.f) ? first.f : "fault";

@@ -178,10 +178,11 @@ class Selection {
     const endsMs = [...this.#clientOutages.values()].flatMap((all) => all.findLast(isOverlapping)?.toMs ?? []);
     if (endsMs.length === 0 && !this.#rows.some((row) => this.#overlaps(row, [fault]))) return null;
     const servedMs = endsMs.reduce((latest, ms) => Math.max(latest, ms), 0);
-    return {
-      outageMs: sumLengths(intersectRanges(this.#outages.filter(isOverlapping), own)),
-      recoveryMs: servedMs >= span.toMs ? null : Math.max(0, servedMs - fault.toMs),
-    };
+    const outageMs = sumLengths(intersectRanges(this.#outages.filter(isOverlapping), own));
+    const later = listFaults(this.#history).find(({ toMs }) => toMs > fault.toMs);
+    const calmUntilMs = Math.max(fault.toMs, later?.fromMs ?? span.toMs);
+    if (servedMs > calmUntilMs) return { outageMs, recoveryMs: calmUntilMs - fault.toMs, isCut: true };
+    return { outageMs, recoveryMs: servedMs >= span.toMs ? null : Math.max(0, servedMs - fault.toMs) };
   }
 
   #measureNodes(): readonly PlaceFigures[] {

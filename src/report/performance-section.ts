@@ -58,7 +58,7 @@ ${renderTable(
     ...listPeriod(`${name} outside faults`, figures.outsideFaults),
   ]),
 )}
-<p class="note">&gt; falls among timeouts. ${FEW_SAMPLES_NOTE}. Available: the share of the time in which the average client was served. Not sent: due, but no client was free. An operation counts for every fault that it overlaps. The final reads are not included.</p>
+<p class="note">&gt; falls among timeouts, or the next fault came first. ${FEW_SAMPLES_NOTE}. Available: the share of the time in which the average client was served. Not sent: due, but no client was free. An operation counts for every fault that it overlaps. The final reads are not included.</p>
 ${renderTable(
   "By fault",
   ["Began", "Lasted", ...kinds.flatMap(({ name }) => [`${name}: outage`, `${name}: time to recover`])],
@@ -107,12 +107,13 @@ const listPlace = (kind: string, { name, durationMs, availability, latency }: Pl
 
 /** The outage, and the time to recover. */
 export const listImpact = (impact: FaultImpact | null): readonly [string, string] =>
-  impact === null
-    ? [NOT_MEASURED, NOT_MEASURED]
-    : [
-        formatDuration(impact.outageMs),
-        impact.recoveryMs === null ? "not recovered" : formatDuration(impact.recoveryMs),
-      ];
+  impact === null ? [NOT_MEASURED, NOT_MEASURED] : [formatDuration(impact.outageMs), formatRecovery(impact)];
+
+function formatRecovery({ recoveryMs, isCut }: FaultImpact): string {
+  if (recoveryMs === null) return "not recovered";
+  if (isCut !== true) return formatDuration(recoveryMs);
+  return recoveryMs === 0 ? NOT_MEASURED : `> ${formatDuration(recoveryMs)}`;
+}
 
 /** Histories of other tools may have thousands of faults or nodes. */
 const ROWS_MAX = 200;

@@ -145,13 +145,17 @@ function measureKind(
       .filter((fault) => [null, "faults", fault.f].includes(during))
       .flatMap((fault) => ({ fault, impact: selection.measureFault(fault) }));
     if (impacts.length === 0) return undecided(noPeriod);
-    const times = impacts.flatMap(({ fault, impact }) =>
-      impact === null ? [] : (impact.recoveryMs ?? Math.max(0, span.toMs - fault.toMs)),
+    // Of overlapping faults, the one that ends last has the time to recover.
+    const known = impacts.flatMap(({ fault, impact }) =>
+      impact === null || (impact.isCut === true && impact.recoveryMs === 0) ? [] : { ...impact, endMs: fault.toMs },
     );
-    if (times.length === 0) return undecided(notMeasured);
-    return impacts.some(({ impact }) => impact?.recoveryMs === null)
-      ? compareLowerBound(limit, Math.max(...times), "not all clients were served again")
-      : compareOutage(limit, Math.max(...times));
+    if (known.length === 0) return undecided(notMeasured);
+    const longest = Math.max(...known.map(({ recoveryMs, endMs }) => recoveryMs ?? Math.max(0, span.toMs - endMs)));
+    if (known.some(({ recoveryMs }) => recoveryMs === null))
+      return compareLowerBound(limit, longest, "not all clients were served again");
+    return known.some(({ isCut }) => isCut === true)
+      ? compareLowerBound(limit, longest, "not all clients were served before the next fault")
+      : compareOutage(limit, longest);
   }
   const figures = selection.measure(during);
   if (figures === null) return undecided(noPeriod);

@@ -266,7 +266,15 @@ function recountKind(run: Run, kind: Kind) {
     const next = run.faults.find(({ range }) => range[0] >= end && range[0] > begin)?.range[0] ?? span[1];
     const served = Math.max(0, ...waits.map(([, to]) => to));
     const recoveryMs = served >= span[1] ? null : Math.max(0, served - end);
-    return { outageMs: length(common(overlapping(outages), [[begin, next]])), recoveryMs };
+    const outageMs = length(common(overlapping(outages), [[begin, next]]));
+    const [disturbed] = pieces(
+      [end, Math.max(end, served)],
+      run.faults.map(({ range }) => range),
+      true,
+    );
+    return disturbed === undefined
+      ? { outageMs, recoveryMs }
+      : { outageMs, recoveryMs: disturbed[0] - end, isCut: true };
   });
   return { figures, impacts };
 }
@@ -418,7 +426,11 @@ export function recountFigures(dir: string): readonly string[] {
         ? "not measured not measured"
         : [
             formatDuration(impact.outageMs),
-            impact.recoveryMs === null ? "not recovered" : formatDuration(impact.recoveryMs),
+            impact.recoveryMs === null
+              ? "not recovered"
+              : impact.isCut === true && impact.recoveryMs === 0
+                ? "not measured"
+                : `${impact.isCut === true ? "> " : ""}${formatDuration(impact.recoveryMs)}`,
           ],
     );
     expectRow(f, id, formatDuration(range[0]), formatDuration(range[1] - range[0]), ...cells);

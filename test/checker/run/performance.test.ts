@@ -215,6 +215,19 @@ describe("an outage", () => {
     ]);
     expect(describeService(given)).toBe("Writes were unavailable for 3.5 of 6 s, during both partitions.");
   });
+
+  test("gives no time to recover beyond the next fault, and is not blamed on a fault that only touches it", () => {
+    const lines = [...steady(0, 1000), ...steady(1000, 4000, REFUSED), ...steady(4000, 6000)];
+    const faults = [...partition(999, 2000), ...partition(2500, 3000, "f2"), ...partition(2800, 3500, "f3")];
+    expect(measurePerformance(history(lines, faults)).faults.map(({ write }) => write)).toEqual([
+      { outageMs: 1501, recoveryMs: 500, isCut: true },
+      { outageMs: 1497, recoveryMs: 0, isCut: true },
+      { outageMs: 1197, recoveryMs: 497 },
+    ]);
+    expect(describeService(history(lines, [...partition(999, 2000), ...partition(3980, 5000, "f2")]))).toBe(
+      "Writes were unavailable for 3 of 6 s, during partition f1.",
+    );
+  });
 });
 
 test("start-up is left out, unless it is long or reaches a fault", () => {
