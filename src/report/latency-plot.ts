@@ -82,7 +82,7 @@ const LATENCY: TopLevelSpec = {
       data: { name: "faults" },
       transform: [{ filter: "datum.isNamed" }],
       mark: { type: "text", clip: true, align: "left", dx: 4, y: 8, fontSize: 11, color: "var(--fault)" },
-      encoding: { x: time("from", false), text: { field: "name" } },
+      encoding: { x: time("namedAt", false), text: { field: "name" } },
     },
     {
       data: { name: "points" },

@@ -82,6 +82,7 @@ export const buildPageContent = async (input: ReportInput): Promise<PageContent>
       logs: input.logs ?? [],
       service: describeAvailability(performance),
       outages: { read: performance.read?.outages ?? null, write: performance.write?.outages ?? null },
+      span: performance.span,
       plots: performance.span === null ? null : await compilePlots(),
       packed: head,
     },

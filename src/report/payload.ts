@@ -44,6 +44,8 @@ export interface Payload {
   readonly service: string;
   /** Periods in which no client was served. */
   readonly outages: ByKind<readonly TimeRange[]>;
+  /** The time that the figures cover. */
+  readonly span: TimeRange | null;
   /** Vega specifications; null: the history has no times. */
   readonly plots: { readonly latency: object; readonly throughput: object } | null;
   /** Describes the content of the element `columns`: the operations, deflated and in base64. */

@@ -4,8 +4,8 @@ import { parse, type Spec, View as VegaView } from "vega";
 import { expressionInterpreter } from "vega-interpreter";
 import { UNMEASURED } from "../../../checker/run/latency.js";
 import { OPERATION_KINDS } from "../../../checker/run/performance-details.js";
-import { escapeInvisible } from "../chart/html.js";
 import type { Payload } from "../payload.js";
+import { clipToSpan, listFaultBands } from "../plot-layout.js";
 import type { Operations } from "./operations.js";
 import { listPercentiles, listPoints, listRates, listRows } from "./plot-data.js";
 import type { View } from "./view.js";
@@ -60,28 +60,20 @@ export function showPlots(options: PlotOptions): () => void {
     const range = [now.from, now.to];
     const { extent, ticks } = chooseLatencyScale(operations);
     // Vega marks the rows that it is given, so each plot gets its own.
-    const listFaults = () =>
-      payload.faults.map(({ id, kind, from, to }) => {
-        const [name, start] = [escapeInvisible(`${kind} ${id}`), Math.max(from, now.from)];
-        const pixel = (now.to - now.from) / width;
-        return {
-          name,
-          from: start,
-          to: to < now.from ? start : Math.max(to, from + 2 * pixel),
-          isNamed: to - start > 6.5 * name.length * pixel,
-        };
-      });
+    const listFaults = () => listFaultBands(payload.faults, now, width);
+    const main = clipToSpan(now, width, payload.span);
     for (const kind of OPERATION_KINDS) {
       const [latency, throughput] = ["latency", "throughput"].map((name) => document.getElementById(`${kind}-${name}`));
       if (!latency || !throughput || signal.aborted) continue;
       const rows = listRows(operations, now, kind);
       const points = listPoints(operations, rows, { view: now, width, extent });
-      const percentiles = listPercentiles(operations, rows, { view: now, width, faults: payload.faults });
+      const percentiles = main === null ? [] : listPercentiles(operations, rows, { ...main, faults: payload.faults });
       await drawPlot(latency, specs.latency, {
         data: { faults: listFaults(), points, percentiles },
         signals: { range, extent, ticks },
       });
-      const rates = listRates(operations, now, kind, { width, count: rows.length });
+      const rates =
+        main === null ? [] : listRates(operations, main.view, kind, { width: main.width, count: rows.length });
       await drawPlot(throughput, specs.throughput, {
         data: { faults: listFaults(), rates },
         signals: { range, extent: [0, Math.max(1, ...rates.map(({ high }) => high))] },
