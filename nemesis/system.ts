@@ -57,7 +57,7 @@ export interface PacketEffects {
  * only root can undo it.
  */
 export const THROTTLE_METHODS = ["stop", "quota", "nice"] as const;
-export type ThrottleMethod = (typeof THROTTLE_METHODS)[number];
+type ThrottleMethod = (typeof THROTTLE_METHODS)[number];
 
 /** One node. */
 export interface Target {

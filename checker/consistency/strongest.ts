@@ -11,7 +11,7 @@ import type { Validity, Verdict } from "../verdict.js";
 import { checkConsistency } from "./check.js";
 import { CONSISTENCY_NAMES, type ConsistencyName, parseConsistencyName, strongerThan, weakerThan } from "./models.js";
 
-export interface ModelFinding {
+interface ModelFinding {
   readonly model: ConsistencyName;
   readonly status: Validity;
   /** The checker's reason for this model, or for the model from which the result follows. */

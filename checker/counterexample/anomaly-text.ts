@@ -47,7 +47,7 @@ const describeTransaction = (txn: ShownTransaction): string => {
   return `client ${txn.process}, ${txn.type}, ${events}: ${txn.value.map(formatMicroOp).join(" · ")}`;
 };
 
-export const formatMicroOp = ([f, key, value]: ShownTransaction["value"][number]): string =>
+const formatMicroOp = ([f, key, value]: ShownTransaction["value"][number]): string =>
   `${f} ${formatKey(key)} ${value === null ? "nil" : formatElement(value)}`;
 
 /** "T1 ─rw→ T2 ─wr→ T1", wrapped to the width. An edge that does not continue the previous one starts a new line. */

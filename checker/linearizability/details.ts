@@ -86,7 +86,7 @@ export interface Context {
   readonly starts: readonly ShownStart[];
 }
 
-export interface ShownStart {
+interface ShownStart {
   /** The state as plain data (null if it has none), and its description. */
   readonly state: Json;
   readonly holds: string;

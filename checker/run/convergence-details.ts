@@ -3,7 +3,7 @@
 import type { Json } from "../history/event.js";
 
 /** One dump of one replica. */
-export interface ReplicaState {
+interface ReplicaState {
   readonly node: string;
   /** Event index of the `dump` invocation. */
   readonly dump: number;

@@ -18,7 +18,7 @@ export interface StaleRead {
 }
 
 /** An acknowledged write that no read at the end of the history returns, nor anything newer (`lost.ts`). */
-export interface UnreadWriteDetails {
+interface UnreadWriteDetails {
   readonly key: string | null;
   readonly value: Json;
   readonly invoked: number;

@@ -6,7 +6,7 @@ import { computeReadBounds, FRESH, UNWRITTEN } from "./per-read.js";
 import { registersOf } from "../history/registers.js";
 import { wilsonInterval } from "./wilson.js";
 
-export interface VisibilityBin {
+interface VisibilityBin {
   /** Range of times between the completion of the latest write to the key and the read's invocation, in ms. */
   readonly fromMs: number;
   /** null: open-ended. */

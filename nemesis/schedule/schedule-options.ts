@@ -7,7 +7,7 @@ import { NODES_MIN, type PartitionShape } from "./grudge.js";
 
 /** See fault-windows.ts for their meaning. */
 export const TIMINGS = ["intervals", "phases", "cycle", "mix", "swarm"] as const;
-export type Timing = (typeof TIMINGS)[number];
+type Timing = (typeof TIMINGS)[number];
 
 export const TARGETS = ["leader", "datacenter", "all"] as const;
 type TargetGroup = (typeof TARGETS)[number];

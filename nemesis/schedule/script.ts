@@ -26,7 +26,7 @@ export interface ScriptOptions {
   readonly seed?: number;
 }
 
-export interface ScriptProblem {
+interface ScriptProblem {
   /** Starts at 1. */
   readonly line: number;
   readonly text: string;

@@ -108,7 +108,7 @@ export function listProgramTrees(more: readonly string[]): readonly string[] {
   );
 }
 
-export const isWithin = (path: string, folder: string): boolean => !/^\.\.(?:\/|$)/.test(relative(folder, path));
+const isWithin = (path: string, folder: string): boolean => !/^\.\.(?:\/|$)/.test(relative(folder, path));
 
 /** Dockerfiles and programs create files here. */
 const WRITABLE = ["/usr", "/usr/local", "/usr/local/bin", "/usr/src", "/etc", "/opt"];

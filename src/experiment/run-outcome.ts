@@ -13,7 +13,7 @@ export const violation = z.object({
   cause: z.string(),
   picture: z.array(z.string()),
 });
-export type FoundViolation = Readonly<z.output<typeof violation>>;
+type FoundViolation = Readonly<z.output<typeof violation>>;
 
 export interface RunOutcome {
   readonly status: RunVerdict["status"];
