@@ -36,7 +36,7 @@ export function formatSummary(verdict: RunVerdict, violations: readonly Illustra
     "",
     ...(picture.length === 0 ? formatMeasurements(verdict, columns) : []),
     ...describeConvergence(verdict, violations[0]).flatMap((text) => formatField("also", text, columns)),
-    ...(strongest === null ? [] : [`  provides   ${strongest}`]),
+    ...(strongest === null ? [] : [`  observed   ${strongest}`]),
     ...(lostWrites === null || lostWrites.count === 0 ? [] : [`  lost       ${describeLostWrites(lostWrites)}`]),
     ...verdicts.filter(hasAllowedExits).flatMap(({ because }) => formatField("exits", because, columns)),
     ...(status === "valid" && strongest === null && violated.length > 0

@@ -39,7 +39,7 @@ const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
   writeNodes: "The nodes that get the writes. leader: those that accept them at the time.",
   promises:
     "What a run requires: linearizable (no stale read), sequential, causal, monotonic-reads, ... or null. In any case\n" +
-    "the replicas must agree in the end and lose no acknowledged write. One run can differ: --expect converges",
+    "the replicas that clients can read must agree in the end and lose no acknowledged write. One run can differ: --expect converges",
   run: "How long a client waits for a reply.",
 };
 

@@ -27,7 +27,7 @@ client 0  |-write 1-||-write 2-|
 client 1                        |-read -> 1-|
 event     0         1          3            5
 
-  provides   sequential, 2-atomic`,
+  observed   sequential, 2-atomic`,
   );
 });
 
@@ -75,7 +75,7 @@ test("the summary of a valid run shows the model, the operations and the faults"
   service    Reads and writes were always available.
   reads      1 ok (83.3/s); p50 5.0 ms*, p99 5.0 ms* (* too few samples)
   writes     1 ok (83.3/s); p50 5.0 ms*, p99 5.0 ms* (* too few samples)
-  provides   linearizable`);
+  observed   linearizable`);
 });
 
 test("the summary of a valid run lists violations that its claims allow", () => {
