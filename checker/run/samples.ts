@@ -166,6 +166,9 @@ function markSlowAnswers(
     return overlapsAny(stops, from, to) && countBelow(answers, from + edge) === countBelow(answers, to - edge);
   };
   const all = findMedians(rows);
+  // Without a median outside faults, a few silent moments may be the chance of a store that is always slow.
+  const long = rows.filter((row) => answerMs(row) >= OUTAGE_MIN_MS);
+  const showsStops = all.calm > 0 || 2 * long.filter(wasStopped).length > long.length;
   for (const group of groupByClient(client, rows).values()) {
     // A client in a distant data centre is always slower than the others.
     const own = findMedians(group);
@@ -173,7 +176,7 @@ function markSlowAnswers(
     for (const [i, row] of group.entries()) {
       const ms = answerMs(row);
       if (ms < OUTAGE_MIN_MS) continue;
-      if (ms >= SLOW_FACTOR * Math.max(all.calm, own.calm) && wasStopped(row)) result[row] = STALLED;
+      if (showsStops && ms >= SLOW_FACTOR * Math.max(all.calm, own.calm) && wasStopped(row)) result[row] = STALLED;
       else if (ms >= SLOW_FACTOR * usualMs)
         result[row] = Math.max(answerMs(group[i - 1]), answerMs(group[i + 1])) > ms / 2 ? SLOW : STALLED;
     }

@@ -111,12 +111,19 @@ function readRun(events: readonly Event[]) {
   for (const call of calls.filter((one) => answered([one])[0]! >= 200)) {
     const alike = calls.filter(({ kind }) => kind === call.kind);
     const own = alike.filter(({ client }) => client === call.client);
-    const [from, to] = [call.from + 0.1 * took(call), call.to - 0.1 * took(call)];
-    const isSilent = answered(alike.filter((other) => from <= other.to && other.to < to)).length === 0;
+    const long = alike.filter((one) => answered([one])[0]! >= 200);
+    const isStopped = (one: Call): boolean => {
+      const [from, to] = [one.from + 0.1 * took(one), one.to - 0.1 * took(one)];
+      return touches(one, stops) && answered(alike.filter((other) => from <= other.to && other.to < to)).length === 0;
+    };
     const usual = Math.max(calm(alike) ?? median(alike) ?? Number.POSITIVE_INFINITY, calm(own) ?? median(own) ?? 0);
     const neighbours = answered([own[own.indexOf(call) - 1], own[own.indexOf(call) + 1]]);
     if (took(call) >= 10 * usual) call.result = neighbours.some((ms) => ms > took(call) / 2) ? "slow" : "stalled";
-    if (isSilent && touches(call, stops) && took(call) >= 10 * Math.max(calm(alike) ?? 0, calm(own) ?? 0))
+    if (
+      isStopped(call) &&
+      took(call) >= 10 * Math.max(calm(alike) ?? 0, calm(own) ?? 0) &&
+      (calm(alike) !== null || long.filter(isStopped).length > long.length / 2)
+    )
       call.result = "stalled";
   }
   const [first, last] = [calls[0]!.from, Math.min(calls[0]!.from + load.timeLimitMs, final.time / 1e6)];

@@ -79,6 +79,11 @@ test.each(["0s", "0.2s"])("a node that is frozen for 900 of every 905 ms from %s
   }
 });
 
+test("a store that is always slow stays available while a follower is down for the whole run", async () => {
+  const load = "--time-limit 10 --rate 100 --nodes 6 --write-quorum 3 --replication-delay 0..1000 --faults";
+  expect((await simulate(load, "at 0s kill n6 for 10s")).write.availability).toBe(1);
+});
+
 // The medians of the order statistics of five delays. With few keys, a later write of the same key would often overtake.
 test.each([
   [1, 129],
