@@ -101,3 +101,26 @@ test("a step that rejects with false or undefined is an error, but such states a
   for (const rejection of [false, undefined]) expect(() => check(rejection, 1, 2)).toThrow("INCONSISTENT");
   expect([check(INCONSISTENT, false, false), check(INCONSISTENT, false, true)]).toEqual(["valid", "invalid"]);
 });
+
+test("an operation that the model does not support is ignored if it failed, or is a dump", () => {
+  const call = (f: string, type: "ok" | "fail", index: number): OpEvent[] =>
+    (["invoke", type] as const).map((one, i) => ({
+      index: index + i,
+      time: 0,
+      process: 0,
+      type: one,
+      f,
+      key: null,
+      value: null,
+    }));
+  const history = pairEvents([...call("explode", "fail", 0), ...call("dump", "ok", 2), ...call("report", "ok", 4)]);
+  expect(checkLinearizable(history, { model: maximum }).status).toBe("valid");
+});
+
+test("a model's own comparison of states is used, and its errors are named", () => {
+  const spec = { name: "parity", init: 0, step: (n: number) => n + 1 };
+  const parity = defineModel<number>({ ...spec, equal: (a, b) => a % 2 === b % 2 });
+  expect([parity.equal?.(1, 3), parity.equal?.(1, 2)]).toEqual([true, false]);
+  const throwing = defineModel<number>({ ...spec, equal: () => JSON.parse("{") as boolean });
+  expect(() => throwing.equal?.(1, 2)).toThrow("equal");
+});
