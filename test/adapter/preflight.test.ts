@@ -260,7 +260,7 @@ test("a node that crashes once in the preflight fails the run", async () => {
   const script = `const data = {}, fs = require("fs");
     require("http").createServer(async (request, response) => {
       const body = await require("stream/consumers").text(request);
-      if (request.url.endsWith("missing") && !fs.existsSync("crashed")) { fs.writeFileSync("crashed", ""); process.exit(3); }
+      if (request.url.endsWith("Pu") && !fs.existsSync("crashed")) { fs.writeFileSync("crashed", ""); process.exit(3); }
       response.end(request.method === "PUT" ? (data[request.url] = body) : data[request.url]);
     }).listen(process.argv[1])`;
   const { exitCode, stdout } = await kvtest(RUN, createScript(script));
