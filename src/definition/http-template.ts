@@ -38,6 +38,7 @@ export interface HttpRequest {
   readonly notDone?: readonly ReplyPattern[];
 }
 
+/** The HTTP requests that read and write a key, and what their replies mean. */
 export interface HttpTemplate {
   readonly read: HttpRequest;
   readonly write: HttpRequest;
