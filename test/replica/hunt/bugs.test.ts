@@ -23,7 +23,7 @@ const FIRST_SEEDS: { readonly [bug: string]: number } = {
   "leader-ack-before-quorum": 5,
   "leader-cas-not-atomic": 3,
   "leader-compaction-loses-last-key": 19,
-  "leader-compaction-loses-vote": 401,
+  "leader-compaction-loses-vote": 54,
   "leader-no-election-restriction": 6,
   "leader-no-fencing": 17,
   "leader-no-read-index": 5,
