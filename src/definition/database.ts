@@ -128,7 +128,7 @@ export interface DatabaseDefinition<F extends string = never> {
   readonly compose?: string | { readonly file: string; readonly programs?: "image" | "machine" };
   /** The nodes by name, with what differs between them. With `compose`: corrections. Default: n1, n2, ... */
   readonly nodes?: { readonly [name: string]: NodeDefinition };
-  /** The port on which a node listens for clients, if it cannot be told one with {port}. */
+  /** The port on which a node listens for clients, if it is fixed and does not come from {port}. */
   readonly port?: number;
   /** Names of further ports that each node gets, for {ports.NAME}. */
   readonly ports?: readonly string[];

@@ -122,7 +122,7 @@ const propertyFigure = (
   },
 });
 
-/** More lines than colours cannot be told apart. */
+/** More lines than colours would look alike. */
 const LINES_MAX = CHART_COLOURS.length;
 const GRID_COLUMNS_MAX = 7;
 

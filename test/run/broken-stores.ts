@@ -43,7 +43,7 @@ export const DEFECTS: { readonly [defect: string]: readonly [test: string | null
   "corrupts-at-restart": [POWER, /not linearizable/],
 };
 
-/** A store that never returns a value cannot be told from a wrong definition. */
+/** A store that never returns a value looks like a wrong definition. */
 export const listExitCodes = (defect: string): readonly (number | undefined)[] =>
   defect === "reads-nothing" ? [254] : [1, 2];
 
