@@ -1,6 +1,6 @@
-/** Finds free ports for programs that must be told their port before they start. */
+/** Finds free ports for programs that must know their port before they start. */
 
-import { createServer, type Server } from "node:net";
+import { createServer, type ListenOptions, type Server } from "node:net";
 
 /**
  * Below the ephemeral port ranges of Linux and other systems: another process could otherwise be given the port of a node
@@ -11,6 +11,22 @@ const COUNT = 10_000;
 /** Processes start at different offsets, and reuse a port only after all others. */
 let next = (process.pid * 97) % COUNT;
 
+/** Those of the latest clusters of this process, the oldest first. */
+const reservations: Server[] = [];
+const RESERVATIONS_MAX = 256;
+
+/**
+ * The port of a node that is down looks free. So on Linux, kvtest processes announce their ports to each other by abstract Unix
+ * sockets, which disappear with the process. Returns false if another one has the port.
+ */
+async function reserve(port: number): Promise<boolean> {
+  if (process.platform !== "linux") return true;
+  const reservation = await tryListen({ path: `\0kvtest-port-${port}` });
+  if (reservation === null) return false;
+  if (reservations.push(reservation.unref()) > RESERVATIONS_MAX) reservations.shift()?.close();
+  return true;
+}
+
 /** Returns distinct ports that are free now. They are held open until all are found, and then released. */
 export async function findFreePorts(count: number): Promise<readonly number[]> {
   const held = new Map<number, Server>();
@@ -18,7 +34,7 @@ export async function findFreePorts(count: number): Promise<readonly number[]> {
     for (let tries = 0; held.size < count; tries++) {
       if (tries === COUNT) throw new Error(`found no ${count} free ports from ${FIRST} to ${FIRST + COUNT - 1}`);
       const port = FIRST + (next++ % COUNT);
-      const server = await tryListen(port);
+      const server = (await reserve(port)) ? await tryListen({ port, host: "127.0.0.1" }) : null;
       if (server !== null) held.set(port, server);
     }
     return [...held.keys()];
@@ -29,11 +45,11 @@ export async function findFreePorts(count: number): Promise<readonly number[]> {
   }
 }
 
-/** Returns null when the port is in use. */
-function tryListen(port: number): Promise<Server | null> {
+/** Returns null when the address is in use. */
+function tryListen(address: ListenOptions): Promise<Server | null> {
   return new Promise((resolve) => {
-    const server = createServer();
+    const server = createServer((socket) => socket.destroy());
     server.on("error", () => resolve(null));
-    server.listen(port, "127.0.0.1", () => resolve(server));
+    server.listen(address, () => resolve(server));
   });
 }

@@ -24,7 +24,7 @@ export interface NodeProgram {
     at: { readonly name: string; readonly nodeAddress: Address; readonly clientAddress: Address },
     timeoutMs: number,
   ): Promise<boolean>;
-  /** The ports that the nodes will listen on; 0: the node chooses one and reports it in its ready line. */
+  /** The ports that the nodes will listen on. */
   ports(count: number): Promise<readonly number[]>;
   /** How the byte stream between nodes is divided into messages; null: unknown, so single messages cannot be lost or recorded. */
   readonly framing: Framing | null;

@@ -26,8 +26,6 @@ interface ReferenceOptions {
   readonly bug?: string;
   /** Node i (from 0) listens on portBase+2i (TCP) and portBase+2i+1 (HTTP); null: on any free ports. */
   readonly portBase: number | null;
-  /** Whether ports must be known before the nodes start, because they connect to each other without links. Default: false. */
-  readonly needsFixedPorts?: boolean;
 }
 
 /** Linux has abstract Unix sockets, which leave no file behind when the process is killed. */
@@ -46,30 +44,26 @@ export async function startReferenceCluster(options: ClusterOptions & ReferenceO
   const hosts = listHosts(options);
   const hasOwnPorts = options.network === "namespaces" || options.network === "hosts";
   const portBase = options.portBase ?? (hasOwnPorts ? OWN_PORT_BASE : null);
-  const program = createReferenceProgram({
-    ...options,
-    hosts,
-    portBase,
-    needsFixedPorts: options.network === "direct",
-  });
+  const program = createReferenceProgram({ ...options, hosts, portBase });
   const cluster = await Cluster.start(options, hosts, program);
   const dial: Dial = (node, timeoutMs, from) => ReplicaConnection.over(cluster.connect(node, from), timeoutMs);
   return Object.assign(cluster, { dial });
 }
 
 function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
-  const { hosts, protocol, fsync, seed, bug, portBase, needsFixedPorts = false, nodes } = options;
+  const { hosts, protocol, fsync, seed, bug, portBase, nodes } = options;
   const leadership = leadershipOf(protocol);
   const startCounts = new Map<string, number>();
+  let httpPorts: readonly number[] = [];
   return {
-    launch(spec, ready) {
+    launch(spec) {
       const previousStarts = startCounts.get(spec.name) ?? 0;
       startCounts.set(spec.name, previousStarts + 1);
       const config: NodeConfig = {
         name: spec.name,
         host: spec.host,
-        port: ready?.port ?? spec.port,
-        httpPort: ready?.httpPort ?? (portBase === null ? 0 : spec.port + 1),
+        port: spec.port,
+        httpPort: httpPorts[spec.index]!,
         dataDir: spec.dataDir,
         peers: spec.peers,
         fsync,
@@ -92,9 +86,11 @@ function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
       opened.connection.close();
       return true;
     },
-    ports(count) {
-      if (portBase === null && needsFixedPorts) return findFreePorts(count);
-      return Promise.resolve(Array.from({ length: count }, (_, i) => (portBase === null ? 0 : portBase + 2 * i)));
+    async ports(count) {
+      const all =
+        portBase === null ? await findFreePorts(2 * count) : Array.from({ length: 2 * count }, (_, i) => portBase + i);
+      httpPorts = all.filter((_, i) => i % 2 === 1);
+      return all.filter((_, i) => i % 2 === 0);
     },
     // The node simulates hardware faults itself, so its launch command does not change.
     openHardware: async ({ name, index, host }, { ready }) => {
