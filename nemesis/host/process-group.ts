@@ -34,7 +34,7 @@ export interface ProcessTargetOptions {
   readonly journal?: UndoJournal;
 }
 
-/** How long the processes may take to exit after SIGTERM, ms. */
+/** How long the processes may take to exit after SIGTERM, ms. Then they are killed, as `docker stop` does. */
 const END_MAX_MS = 10_000;
 
 /**
@@ -109,7 +109,7 @@ export function createProcessTarget(
     terminate: async () => {
       sendSignal(await listAll(), "SIGTERM");
       const gone = await poll(END_MAX_MS, async () => ((await state()) === "gone" ? true : null));
-      if (gone === null) throw new Error(`${name} did not exit within ${END_MAX_MS} ms after SIGTERM`);
+      if (gone === null) await killProcesses(listAll);
     },
     pause: async () => {
       if ((await stopProcesses(listAll)).length === 0)

@@ -122,7 +122,7 @@ export class NodeProcess {
     return (await this.#members?.list()) ?? [];
   }
 
-  /** Sends SIGTERM to all its processes and waits for their end. @throws if it does not end */
+  /** Sends SIGTERM to all its processes and waits for their end. */
   async terminate(): Promise<void> {
     this.#isTerminating = true;
     try {

@@ -143,3 +143,12 @@ test("a stopped process is killed even if /proc cannot be read again", async () 
   await killProcesses(async () => (reads++ === 0 ? listGroupProcesses(child.pid) : []));
   await waitUntil("it has ended", async () => (await readGroupState(child.pid)) === "gone");
 });
+
+test("a process that ignores SIGTERM is killed, so that its node can start again", async () => {
+  const child = spawnGroup("sh", ["-c", "trap '' TERM; sleep 600 & wait"]);
+  const target = createProcessGroupTarget("n1", child.pid);
+  await waitUntil("the signal is ignored", () => childrenOf(child.pid).length === 1);
+  await target.terminate();
+  await waitUntil("its exit is reported", () => child.signalCode !== null);
+  expect([child.signalCode, await target.state()]).toEqual(["SIGKILL", "gone"]);
+}, 60_000);
