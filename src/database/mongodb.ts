@@ -121,8 +121,11 @@ function startMember({ host, port, dataDir }: NodeSpec, syncdelay: string): Laun
     ...Object.entries(parameters).map(([name, value]) => `--setParameter=${name}=${value}`),
   ];
   const script = [
+    "version=$(mongod --version)",
     // Before version 4.4, this wait is always 5 s.
-    'case "$(mongod --version)" in *"db version v4."[02].*) ;; *) set -- --setParameter=oplogNetworkTimeoutBufferSeconds=1;; esac',
+    'case "$version" in *"db version v4."[02].*) ;; *) set -- --setParameter=oplogNetworkTimeoutBufferSeconds=1;; esac',
+    // Since version 5, a member goes on serving for 15 s after SIGTERM.
+    'case "$version" in *"db version v4."*) ;; *) set -- "$@" --setParameter=shutdownTimeoutMillisForSignaledShutdown=100;; esac',
     `exec mongod ${args.map(quoteArgument).join(" ")} "$@"`,
   ];
   return runScript(dataDir, script.join("\n"));
