@@ -1,5 +1,7 @@
 /** etcd, over its JSON gateway. */
 
+import { type IncomingMessage, request as startRequest } from "node:http";
+import { json, text as readText } from "node:stream/consumers";
 import type { Json } from "../../checker/history/event.js";
 import {
   applySteps,
@@ -240,8 +242,7 @@ interface WatchResponse {
 /** The token is the revision of the last change. A response never has a part of a revision. */
 async function* watch(url: string, prefix: string, { after, signal }: WatchOptions): AsyncIterable<ChangeBatch> {
   const request = { ...rangeOf(prefix), start_revision: after === null ? 0 : Number(after) + 1 };
-  const { body } = await post(`${url}watch`, { create_request: request }, signal);
-  for await (const line of splitMessages(body!)) {
+  for await (const line of splitMessages(await post(`${url}watch`, { create_request: request }, signal))) {
     const { result } = JSON.parse(line) as { readonly result?: WatchResponse };
     if (result?.compact_revision !== undefined)
       throw new DefiniteError("compacted", `revisions before ${result.compact_revision} are gone`);
@@ -254,10 +255,10 @@ async function* watch(url: string, prefix: string, { after, signal }: WatchOptio
 }
 
 /** Before version 3.4, no newline separates the JSON objects of a stream. Keys and values have no braces, being in base64. */
-async function* splitMessages(body: ReadableStream<Uint8Array>): AsyncIterable<string> {
+async function* splitMessages(body: IncomingMessage): AsyncIterable<string> {
   let pending = "";
   let depth = 0;
-  for await (const chunk of body.pipeThrough(new TextDecoderStream())) {
+  for await (const chunk of body.setEncoding("utf8") as AsyncIterable<string>) {
     for (const part of chunk.split(/(?<=[{}])/)) {
       pending += part;
       if (part.endsWith("{")) depth++;
@@ -269,24 +270,23 @@ async function* splitMessages(body: ReadableStream<Uint8Array>): AsyncIterable<s
 }
 
 const postJson = async (url: string, body: object, signal: AbortSignal): Promise<unknown> =>
-  (await post(url, body, signal)).json();
+  json(await post(url, body, signal));
 
 /** @throws DefiniteError if the node refuses the connection; after other errors the outcome is unknown */
-async function post(url: string, body: object, signal: AbortSignal): Promise<Response> {
-  const request = { method: "POST", body: JSON.stringify(body), signal };
-  let response: Response;
-  try {
-    response = await fetch(url, request);
-    // Before version 3.4 the gateway has another path. Errors of the gateway itself, such as for an unknown lease, are JSON.
-    if (response.status === 404 && response.headers.get("content-type")?.startsWith("text/plain") === true) {
-      await response.body?.cancel();
-      response = await fetch(url.replace("/v3/", "/v3alpha/"), request);
-    }
-  } catch (error) {
-    const { cause } = error as { readonly cause?: { readonly code?: string } };
-    if (cause?.code === "ECONNREFUSED") throw new DefiniteError("unreachable", "connection refused");
-    throw error;
-  }
-  if (!response.ok) throw new Error(`HTTP ${response.status} ${(await response.text()).slice(0, 200)}`);
-  return response;
+async function post(url: string, body: object, signal: AbortSignal): Promise<IncomingMessage> {
+  // With `fetch`, the client needs more processor time than the cluster.
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    startRequest(url, { method: "POST", signal }, resolve)
+      .on("error", (error: NodeJS.ErrnoException) =>
+        reject(error.code === "ECONNREFUSED" ? new DefiniteError("unreachable", "connection refused") : error),
+      )
+      .end(JSON.stringify(body));
+  });
+  const { statusCode, headers } = response;
+  if (statusCode === 200) return response;
+  const message = await readText(response);
+  // Before version 3.4 the gateway has another path. Errors of the gateway itself, such as for an unknown lease, are JSON.
+  if (statusCode === 404 && headers["content-type"]?.startsWith("text/plain") === true && url.includes("/v3/"))
+    return post(url.replace("/v3/", "/v3alpha/"), body, signal);
+  throw new Error(`HTTP ${statusCode} ${message.slice(0, 200)}`);
 }
