@@ -71,7 +71,7 @@ ${lines.map((line) => `  ${line}\n`).join("")}
 run: { ${nodes === null ? "" : `nodes: ${nodes}, `}time-limit: 10s, rate: 200 } # options of \`kvtest run\` for all tests
 retries: 2 # after a missed limit, never after a proven violation
 tests:
-  - { name: no faults }
+  - { name: no faults, run: { workload: unique-register, rate: max } } # rare defects need many operations
   - { name: network partitions, run: { nemesis: partition } }
   - { name: killed nodes, run: { nemesis: kill } }
   - { name: all nodes are killed at once, run: { nemesis: kill, target: all } } # remove it if data is in memory only
