@@ -26,6 +26,8 @@ export type RunPlan = {
   readonly serving: readonly string[];
   /** Faults need no effect, because the nodes may not talk to each other at all. */
   readonly allowIdleFaults: boolean;
+  /** Not each kind of fault needs an effect, but one does, and partitions do. Absent: no. */
+  readonly allowIdleKinds?: boolean;
   /** For a workload of the user: which operations are reads and which are writes. Absent: their names tell. */
   readonly operations?: { readonly [f: string]: Json };
   /** Whether kvtest would notice that a node exits. */
@@ -101,6 +103,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     faults: textsOf(plan["faults"]),
     serving: textsOf(plan["serving"]),
     allowIdleFaults: plan["allowIdleFaults"] === true,
+    ...(plan["allowIdleKinds"] === true && { allowIdleKinds: true }),
     ...(isObject(operations) && { operations }),
     seesExits: plan["seesExits"] === true,
     load: parseLoad(plan["load"]),

@@ -17,6 +17,8 @@ export interface VacuityOptions {
   readonly plannedFaults: readonly string[];
   /** Accept faults without an effect. Default: false. */
   readonly allowIdleFaults?: boolean;
+  /** Accept kinds of faults without an effect, except partitions, if another kind had one. Default: false. */
+  readonly allowIdleKinds?: boolean;
   readonly operations?: Declared;
 }
 
@@ -31,7 +33,7 @@ export interface VacuityOptions {
  * as for histories from other tools, only reads and writes are required.
  */
 export const checkVacuity = (history: History, options?: VacuityOptions): Verdict<VacuityDetails> => {
-  const { plannedFaults = [], allowIdleFaults = false } = options ?? {};
+  const { plannedFaults = [], allowIdleFaults = false, allowIdleKinds = false } = options ?? {};
   const faults = summarizeFaults(history, plannedFaults);
   const { both, ...effects } = countEffects(history, options?.operations);
   const counts = {
@@ -42,7 +44,10 @@ export const checkVacuity = (history: History, options?: VacuityOptions): Verdic
     effective: faults.filter(({ effective }) => effective === true).length,
     overlapped: countOverlapping(history, faultEventIntervals(history)),
   };
-  const judged = allowIdleFaults ? faults.map((fault) => ({ ...fault, effective: null })) : faults;
+  // Partitions that never take effect suggest that the nodes have another way to talk.
+  const isOptional = ({ f, effective, bypassed }: FaultFacts): boolean =>
+    allowIdleKinds && counts.effective > 0 && effective === false && f !== "partition" && bypassed !== true;
+  const judged = faults.map((fault) => (allowIdleFaults || isOptional(fault) ? { ...fault, effective: null } : fault));
   const reasons = [
     ...explainMissingEffects(history, counts),
     ...(options === undefined ? [] : [...collectReasons(counts, judged), ...explainEarlyCrashes(history, options)]),

@@ -350,7 +350,6 @@ async function readSettings(flags: Flags, given: readonly string[], seed: number
       allowVacuous: setting["allowVacuous"] !== undefined,
       simulated,
       drawn: true,
-      drawsFaults: setting["nemesis"] === undefined && setting["faults"] === undefined,
       command: formatCommand(["run", ...toArguments(setting)]),
       plan: (drawSeed, runSeed = drawSeed) => drawRun(databases, setting, { drawSeed, runSeed, simulated }),
     };

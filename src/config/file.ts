@@ -232,6 +232,7 @@ const runConfig = z
       custom: z.array(nodeName).readonly().exactOptional(),
       partitions: z.array(z.enum(PARTITION_SHAPES)).readonly(),
       intervalMs: z.number().positive().max(DAY_MS),
+      allowIdleKinds: z.literal(true).exactOptional(),
       lengthMs: z
         .tuple([z.number().min(1), z.number().min(1)])
         .readonly()

@@ -18,6 +18,7 @@ import {
   parseTimeRange,
   parseValue,
   someOf,
+  SWITCH,
   TEXT,
 } from "./option.js";
 
@@ -55,6 +56,10 @@ export const NEMESIS_OPTIONS = {
     type: choice(TRIGGERS),
     placeholder: "<event>",
     help: "start each fault after an election, or right after an acknowledged write (default: half of the kills follow a write)",
+  },
+  allowIdleKinds: {
+    type: SWITCH,
+    help: "pass if some kinds of faults took effect, and partitions if there were any (default: each kind must)",
   },
   faultParam: {
     type: PAIRS,
@@ -151,13 +156,14 @@ function rejectUnusedFlags(flags: NemesisFlags, problems: string[]): void {
   for (const [flag, value] of Object.entries(texts)) {
     if (value !== undefined) problems.push(`${flag} ${value} requires --nemesis`);
   }
+  if (flags.allowIdleKinds === true) problems.push("--allow-idle-kinds requires --nemesis");
 }
 
 function readScheduleFlags(
   flags: NemesisFlags,
   faults: readonly FaultKind[],
   problems: string[],
-): Pick<NemesisConfig, "lengthMs" | "timing" | "target" | "after" | "params"> {
+): Pick<NemesisConfig, "lengthMs" | "timing" | "target" | "after" | "params" | "allowIdleKinds"> {
   if (flags.faults !== undefined && flags.nemesis !== undefined) {
     problems.push(
       `--faults ${flags.faults} cannot be combined with --nemesis ${flags.nemesis} (the file contains the whole schedule)`,
@@ -174,6 +180,7 @@ function readScheduleFlags(
     ...(target === undefined ? {} : { target }),
     ...(after === undefined ? {} : { after }),
     ...(Object.keys(params).length === 0 ? {} : { params }),
+    ...(flags.allowIdleKinds === true && { allowIdleKinds: true }),
   };
 }
 

@@ -31,8 +31,6 @@ export interface CampaignTest {
   readonly simulated: boolean;
   /** Whether each seed draws its own options. */
   readonly drawn: boolean;
-  /** Whether that includes the kinds of faults. Those that the user names must take effect. */
-  readonly drawsFaults?: boolean;
   /** What all its runs have in common. */
   readonly command: string;
   /** The run of a seed. `runSeed`: the same options, but other operations and faults. */
@@ -373,7 +371,7 @@ class ShardRun {
 
   /** Returns null if the run was interrupted. */
   async #runOnce(test: CampaignTest, seed: number, runSeed = seed): Promise<Ended | null> {
-    const { plan, allowVacuous, drawn, drawsFaults = false } = test;
+    const { plan, allowVacuous, drawn } = test;
     const { args, command, simulation } = plan(seed, runSeed);
     const request =
       simulation === null
@@ -382,9 +380,6 @@ class ShardRun {
     let ended = await this.#run(request, "outcome");
     // Among hundreds of starts of a real cluster, one may fail because the machine is busy.
     if (ended?.result === null && drawn && simulation === null) ended = await this.#run(request, "outcome");
-    // Nobody asked for these faults, so the run counts as a test of the others.
-    if (drawsFaults && ended?.result?.hasOnlyIdleExtras === true)
-      ended = { ...ended, result: { ...ended.result, status: "valid", vacuous: null } };
     return ended && { ...ended, seed, command, endedAt: performance.now() };
   }
 }

@@ -198,6 +198,8 @@ class Draft {
     );
     this.#add(limitMs === null ? load : { ...load, timeLimit: null });
     if (kinds.length === 0) return;
+    // Nobody asked for these kinds, so the run counts as a test of those that took effect.
+    if (!this.#has("nemesis") && kinds.length > 1) this.#add({ allowIdleKinds: "" });
     this.#add({ nemesis: kinds.join(","), faultLength, nemesisInterval });
     const isOutage = pace === OUTAGE;
     const killsAll =

@@ -6,8 +6,6 @@ import { countEach } from "../../checker/base/lists.js";
 import { columnsOf, OK } from "../../checker/history/operation-columns.js";
 import { countMainOperations } from "../../checker/run/run-record.js";
 import { definitionOf, FAULT_KINDS } from "../../nemesis/fault.js";
-import type { VacuityDetails } from "../../checker/run/vacuity.js";
-import type { Verdict } from "../../checker/verdict.js";
 import type { JudgedRun } from "./figures.js";
 import type { History } from "../../checker/history/operation.js";
 import { isEvidence, type RunVerdict } from "../../checker/judge.js";
@@ -75,8 +73,6 @@ export interface RunOutcome {
   readonly violations: readonly FoundViolation[];
   /** The database did not serve its clients again after the faults; null: it did, or the run is invalid. */
   readonly stall: FoundViolation | null;
-  /** It would be valid without some minor faults that had no effect. Others had one. */
-  readonly hasOnlyIdleExtras: boolean;
   readonly exercised: Exercised;
 }
 
@@ -91,10 +87,6 @@ export function summarizeOutcome({ config, history, verdict }: JudgedRun): RunOu
       incomplete === undefined || verdict.status !== "unknown"
         ? null
         : { checker: NO_RECOVERY, title: "no recovery after the faults", cause: incomplete.because, picture: [] },
-    hasOnlyIdleExtras:
-      verdict.status === "unknown" &&
-      claimed.some(lacksOnlyExtras) &&
-      claimed.every((one) => one.status === "valid" || lacksOnlyExtras(one)),
     exercised: measureExercised(config, history),
     status: verdict.status,
     vacuous: verdict.status === "unknown" && coverage?.status === "unknown" ? coverage.because : null,
@@ -109,17 +101,6 @@ export function summarizeOutcome({ config, history, verdict }: JudgedRun): RunOu
         return { checker, title, cause, picture: [...picture] };
       }),
   };
-}
-
-/** They take effect only if the nodes happen to send enough, close a connection, and so on. */
-const EXTRAS = /^fault \S+ \((?:bandwidth|slow-close|packet|delay|disk|starve|maintenance|rolling)\) had no effect/;
-
-function lacksOnlyExtras({ checker, details }: Verdict<unknown>): boolean {
-  if (checker !== "not-vacuous") return false;
-  // Those of this checker.
-  const { reasons = [], effective = 0, faults = [] } = (details ?? {}) as Partial<VacuityDetails>;
-  const isBypassed = faults.some(({ bypassed }) => bypassed === true);
-  return reasons.length > 0 && effective > 0 && !isBypassed && reasons.every((reason) => EXTRAS.test(reason));
 }
 
 function measureExercised(config: JudgedRun["config"], history: History): Exercised {

@@ -58,6 +58,7 @@ export async function runPhases(context: RunContext): Promise<void> {
     faults: schedule.faults.map(({ id }) => id),
     serving: clients.serving === "each" ? homes.slice(0, concurrency) : [],
     allowIdleFaults: cluster.allowsIdleFaults === true,
+    ...(config.nemesis.allowIdleKinds && { allowIdleKinds: true }),
     seesExits: cluster.watchExits !== undefined,
     ...(code.workload && { operations: code.workload.operations }),
     load: describeLoad(config, homes),

@@ -134,14 +134,27 @@ test("replicas that nothing repairs are not expected to converge after lost mess
   expect(claimsOf("read-repair=on", "partition")).toContain("converges");
 });
 
+test("only kinds of faults that were drawn may stay without an effect", () => {
+  const allows = (given: Setting): readonly boolean[] =>
+    Array.from({ length: 20 }, (_, seed) => {
+      const drawn = drawTest(REFERENCE_SOURCE, { simulate: "", mode: "raft", ...given }, seed);
+      return drawn.ok && drawn.value.test.nemesis.allowIdleKinds === true;
+    });
+  expect(allows({})).toContain(true);
+  expect(allows({ nemesis: "kill,delay" })).not.toContain(true);
+});
+
 test.each([
-  ["at 1s pause n2 for 100ms; at 1s delay n2 > n3 latency=5ms for 100ms", true],
-  ["at 1s delay n2 > n3 latency=5ms for 100ms", false],
-  ["at 1s pause n2 for 100ms; at 1s cut n2 > n3 for 100ms", false],
-])("a minor fault without effect is excused only beside one with an effect: %s", async (faults, isExcused) => {
+  ["at 1s pause n2 for 100ms; at 1s delay n2 > n3 latency=5ms for 100ms", "valid"],
+  ["at 1s delay n2 > n3 latency=5ms for 100ms", "unknown"],
+  ["at 1s pause n2 for 100ms; at 1s cut n2 > n3 for 100ms", "unknown"],
+])("--allow-idle-kinds still requires a fault with an effect, and partitions with one: %s", async (faults, status) => {
   // Followers send nothing to each other.
   const flags = { simulate: true, nodes: "3", rate: "50", timeLimit: "2", seed: "1", faults };
-  const { test: config, schedule } = resolveTest(REFERENCE_SOURCE, flags);
-  const judged = await simulateRun(config, schedule, { allowVacuous: false, informational: [] });
-  expect(summarizeOutcome({ config, ...judged })).toMatchObject({ status: "unknown", hasOnlyIdleExtras: isExcused });
+  const judge = async (more: object): Promise<string> => {
+    const { test: config, schedule } = resolveTest(REFERENCE_SOURCE, flags);
+    const nemesis = { ...config.nemesis, ...more };
+    return (await simulateRun({ ...config, nemesis }, schedule, { allowVacuous: false })).verdict.status;
+  };
+  expect([await judge({}), await judge({ allowIdleKinds: true })]).toEqual(["unknown", status]);
 });
