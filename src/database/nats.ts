@@ -24,7 +24,10 @@ const REQUEST_TIMEOUT_MS = 2_000;
 
 export const nats: BuiltInDatabase = {
   settings: {
-    reads: { values: ["leader", "direct"], about: "direct: any replica answers, which may be behind" },
+    reads: {
+      values: ["sync", "leader", "direct"],
+      about: "sync: after a write to another key; leader: also one that is cut off; direct: any replica",
+    },
   },
   results: [
     { flags: "--no-cas --nemesis partition,kill", found: null },
@@ -34,13 +37,18 @@ export const nats: BuiltInDatabase = {
     },
     { flags: "", found: "lost updates by concurrent compare-and-set, before version 2.9.21" },
     { flags: "--no-cas --set reads=direct --expect linearizable --nemesis partition", found: "stale reads" },
+    {
+      flags:
+        '--no-cas --set reads=leader --expect linearizable --faults "at 1s isolate leader for 15s" --time-limit 18',
+      found: "stale reads from a leader that is cut off",
+    },
     { flags: "--workload log --nemesis partition,kill", found: null },
     {
       flags: '--workload log --faults "at 4s damage all lose-unsynced"',
       found: "acknowledged messages are lost if all nodes lose power",
     },
   ],
-  define: ({ reads }) => ({
+  define: ({ reads = "" }) => ({
     name: "nats",
     programs: [{ command: "nats-server", package: "nats-server" }],
     packages: ["nats"],
@@ -54,8 +62,9 @@ export const nats: BuiltInDatabase = {
     leader: async (nodes) =>
       nodes.length === 1 ? nodes[0]!.name : ((await withConnection(nodes, readStreamState)).leader ?? null),
     cleanUp: (node, prefix) => withConnection([node], (connection) => removeKeys(connection, prefix)),
-    promises: reads === "direct" ? { registers: null } : {},
-    client: (at) => createClient(at, reads === "direct"),
+    // Only writes are documented as linearizable.
+    promises: reads === "sync" ? {} : { registers: null },
+    client: (at) => createClient(at, reads),
     run: RUN_FLAGS,
     // It syncs only every two minutes, so it does not promise to survive a power failure.
     campaign: { failoverMs: 5000, nodes: [3, 1, 3] },
@@ -209,10 +218,13 @@ class BucketConnection {
   }
 }
 
-function createClient(at: Address, direct: boolean): DatabaseClient {
-  const connection = new ReusedConnection(() => BucketConnection.open(at, direct));
+function createClient(at: Address, reads: string): DatabaseClient {
+  const connection = new ReusedConnection(() => BucketConnection.open(at, reads === "direct"));
   const read = async (key: string): Promise<{ readonly value: Json; readonly revision: number }> => {
-    const entry = await (await connection.get()).bucket.get(key);
+    const { bucket } = await connection.get();
+    // A leader that is cut off answers reads for up to 20 s, but cannot acknowledge a write.
+    if (reads === "sync") await bucket.put(`${key}-sync`, "null");
+    const entry = await bucket.get(key);
     // Written by this client.
     return entry === null ? { value: null, revision: 0 } : { value: entry.json<Json>(), revision: entry.revision };
   };
