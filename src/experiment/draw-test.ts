@@ -168,7 +168,10 @@ class Draft {
           return planned.ok && expectsSomething(planned.value.test) ? planned.value.test : [];
         }),
       );
-      const telling = tests.filter(({ claims }) => claims.some((claim) => claim !== "converges"));
+      // Weaker models than linearizability often stay undecided if values repeat.
+      const telling = tests.filter(({ claims, workload: { name } }) =>
+        claims.some((claim) => claim !== "converges" && !(claim === "consistency" && name === "register")),
+      );
       if (tests.length > 0)
         this.#add({ workload: chooseWorkload(telling.length > 0 ? telling : tests, this.#spread("workload")) });
     }
