@@ -9,7 +9,11 @@ import { objectWorkload, op, unknownOperation } from "./objects.js";
 import { eachThread } from "./threads.js";
 import { resultAt, type TxnMapping } from "./txn.js";
 
-const create: WorkloadDefinition["create"] = (_, { seed }) => objectWorkload(queueMapping, queueOps(seed), finalDrain);
+/** `backlog`: about as many elements wait in the queue. */
+const createWith =
+  (backlog: number): WorkloadDefinition["create"] =>
+  (_, { seed }) =>
+    objectWorkload(queueMapping, queueOps(seed, backlog), finalDrain);
 
 const QUEUE: WorkloadDefinition = {
   operations: "enqueue, dequeue",
@@ -17,7 +21,7 @@ const QUEUE: WorkloadDefinition = {
   property: "Order of the queue",
   violation: "queue out of order",
   options: {},
-  create,
+  create: createWith(0),
 };
 
 const TOTAL_QUEUE: WorkloadDefinition<TotalQueueOptions> = {
@@ -32,14 +36,15 @@ const TOTAL_QUEUE: WorkloadDefinition<TotalQueueOptions> = {
       help: "how often each element is dequeued (default: at-least-once)",
     },
   },
-  create,
+  // Each dequeue with an unknown outcome excuses a missing element, so the loss of a short queue would go unnoticed.
+  create: createWith(200),
 };
 
 export const QUEUE_WORKLOADS = { queue: QUEUE, "total-queue": TOTAL_QUEUE };
 
-/** Half of the operations enqueue 0, 1, 2, ..., half dequeue, so that the queue is sometimes empty. */
-const queueOps = (seed: number): Generator =>
-  generateOps(seed, (n, random) => (random("f") < 0.5 ? op("dequeue") : op("enqueue", n)));
+/** Half of the operations enqueue 0, 1, 2, ..., and half dequeue. Until the backlog is there, only a quarter do. */
+const queueOps = (seed: number, backlog: number): Generator =>
+  generateOps(seed, (n, random) => (random("f") < (n < 2 * backlog ? 0.25 : 0.5) ? op("dequeue") : op("enqueue", n)));
 
 const queueMapping: TxnMapping = {
   steps: (f, value) => {

@@ -237,6 +237,14 @@ test("the final phase empties a queue, even if replies are lost", () => {
   expect(details).toMatchObject({ remaining: 0, lostCount: 0 });
 });
 
+test("total-queue keeps so many elements waiting that a few lost replies cannot explain an emptied queue", () => {
+  for (let seed = 0; seed < rounds(10); seed++) {
+    const ops = invoked(events(configOf({ workload: "total-queue" }), seed, undefined, 1000)).slice(0, 1000);
+    const enqueues = ops.filter(({ f }) => f === "enqueue").length;
+    expect(enqueues - (ops.length - enqueues)).toBeGreaterThan(5 * CONCURRENCY);
+  }
+});
+
 test("all workloads need transactions, except for registers and those with methods of their own", () => {
   for (const workload of WORKLOAD_NAMES) {
     const config = configOf({ workload });
