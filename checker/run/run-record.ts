@@ -26,7 +26,7 @@ export type RunPlan = {
   readonly serving: readonly string[];
   /** Faults need no effect, because the nodes may not talk to each other at all. */
   readonly allowIdleFaults: boolean;
-  /** Not each kind of fault needs an effect, but one does, and partitions do. Absent: no. */
+  /** Not each kind of fault needs an effect, but one does. Absent: no. */
   readonly allowIdleKinds?: boolean;
   /** For a workload of the user: which operations are reads and which are writes. Absent: their names tell. */
   readonly operations?: { readonly [f: string]: Json };

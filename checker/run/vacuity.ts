@@ -17,7 +17,7 @@ export interface VacuityOptions {
   readonly plannedFaults: readonly string[];
   /** Accept faults without an effect. Default: false. */
   readonly allowIdleFaults?: boolean;
-  /** Accept kinds of faults without an effect, except partitions, if another kind had one. Default: false. */
+  /** Accept kinds of faults without an effect if another kind had one, unless the nodes went around them. Default: false. */
   readonly allowIdleKinds?: boolean;
   readonly operations?: Declared;
 }
@@ -44,9 +44,8 @@ export const checkVacuity = (history: History, options?: VacuityOptions): Verdic
     effective: faults.filter(({ effective }) => effective === true).length,
     overlapped: countOverlapping(history, faultEventIntervals(history)),
   };
-  // Partitions that never take effect suggest that the nodes have another way to talk.
-  const isOptional = ({ f, effective, bypassed }: FaultFacts): boolean =>
-    allowIdleKinds && counts.effective > 0 && effective === false && f !== "partition" && bypassed !== true;
+  const isOptional = ({ effective, bypassed }: FaultFacts): boolean =>
+    allowIdleKinds && counts.effective > 0 && effective === false && bypassed !== true;
   const judged = faults.map((fault) => (allowIdleFaults || isOptional(fault) ? { ...fault, effective: null } : fault));
   const reasons = [
     ...explainMissingEffects(history, counts),

@@ -178,7 +178,7 @@ async function run(
     const done = await runShard({
       out,
       header: {
-        format: 3,
+        format: 4,
         kind: "shard",
         version,
         program: readProgramState(databases, file),

@@ -161,7 +161,7 @@ export interface NemesisConfig {
   readonly between?: readonly [string, string];
   /** Severity of the faults, where it differs from the defaults. */
   readonly params?: FaultParams;
-  /** A pass needs an effect of some kind of fault, and of partitions. Absent: of each kind. */
+  /** A pass needs an effect of some kind of fault. Absent: of each kind. */
   readonly allowIdleKinds?: true;
   /** The file that the schedule was read from. `faults` then lists the kinds that it contains. */
   readonly script?: string;

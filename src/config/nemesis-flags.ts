@@ -59,7 +59,7 @@ export const NEMESIS_OPTIONS = {
   },
   allowIdleKinds: {
     type: SWITCH,
-    help: "pass if some kinds of faults took effect, and partitions if there were any (default: each kind must)",
+    help: "pass if one kind of fault took effect (default: each kind must)",
   },
   faultParam: {
     type: PAIRS,

@@ -23,7 +23,7 @@ export interface Shard {
 const countSchema = z.int().nonnegative();
 
 const headerSchema = z.object({
-  format: z.literal(3),
+  format: z.literal(4),
   kind: z.literal("shard"),
   version: z.string(),
   program: programStateSchema,

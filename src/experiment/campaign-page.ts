@@ -129,7 +129,7 @@ const listCounts = (counts: Exercised["faults"]): string =>
 
 /** What the runs did to the database, as labels and texts. */
 function describeRuns(tests: readonly TestReport[]): readonly (readonly [string, string])[] {
-  const { workloads, nodes, faults, restarts, leaderChanges, operations, succeeded } = sumExercised(
+  const { workloads, nodes, faults, idle, restarts, leaderChanges, operations, succeeded } = sumExercised(
     tests.map(({ exercised }) => exercised),
   );
   if (operations === 0) return [["operations", "none"]];
@@ -140,6 +140,7 @@ function describeRuns(tests: readonly TestReport[]): readonly (readonly [string,
     ["nodes", clusters.join(", ")],
     ["operations", `${formatNumber(operations)}, of which ${formatPercent(succeeded / operations)} succeeded`],
     ["faults", listCounts(faults) || "none"],
+    ...(listCounts(idle) === "" ? [] : [["no effect", listCounts(idle)] as const]),
     ["restarts", formatNumber(restarts)],
     ["leader", leaderChanges === null ? "changes not measured" : formatCount(leaderChanges, "change")],
     ...(inconclusive ? [["unknown", `for example ${inconclusive.command}: ${inconclusive.because}`] as const] : []),

@@ -268,6 +268,10 @@ export const listOpenQuestions = (report: CampaignReport): readonly string[] => 
   ...report.tests
     .filter(({ stalls }) => stalls !== null && (stalls.violated > 1 || stalls.repeated?.recurred !== 0))
     .map(({ name }) => `${name}: the database did not recover after the faults, and that was no exception`),
+  // A single run may do without them, but if they never work, the nodes may have another way to talk.
+  ...report.tests
+    .filter(({ drawn, exercised: { faults, idle } }) => drawn && "partition" in idle && !("partition" in faults))
+    .map(({ name }) => `${name}: no partition had an effect`),
   ...listRepeated(report, "unknown").map(
     ({ test, seed }) => `${test}: the known failure with seed ${seed} ended without a verdict`,
   ),

@@ -31,6 +31,8 @@ export const exercised = z.object({
   nodes: counts,
   /** Faults that took effect, by kind. */
   faults: counts,
+  /** Those that did not. */
+  idle: counts,
   /** Nodes that were stopped by a fault and started again. */
   restarts: z.int().nonnegative(),
   /** Null: not measured. */
@@ -44,7 +46,7 @@ export type Exercised = Readonly<z.output<typeof exercised>>;
 export function sumExercised(all: readonly Exercised[]): Exercised {
   const sum = (field: "restarts" | "leaderChanges" | "operations" | "succeeded"): number =>
     all.reduce((total, one) => total + (one[field] ?? 0), 0);
-  const merge = (field: "workloads" | "nodes" | "faults"): Exercised["faults"] => {
+  const merge = (field: "workloads" | "nodes" | "faults" | "idle"): Exercised["faults"] => {
     const merged = new Map<string, number>();
     for (const [name, count] of all.flatMap((one) => Object.entries(one[field])))
       merged.set(name, (merged.get(name) ?? 0) + count);
@@ -54,6 +56,7 @@ export function sumExercised(all: readonly Exercised[]): Exercised {
     workloads: merge("workloads"),
     nodes: merge("nodes"),
     faults: merge("faults"),
+    idle: merge("idle"),
     restarts: sum("restarts"),
     leaderChanges: all.some(({ leaderChanges }) => leaderChanges !== null) ? sum("leaderChanges") : null,
     operations: sum("operations"),
@@ -106,9 +109,9 @@ export function summarizeOutcome({ config, history, verdict }: JudgedRun): RunOu
 function measureExercised(config: JudgedRun["config"], history: History): Exercised {
   const fieldOf = (value: Json | undefined, name: string): Json | undefined =>
     isObject(value) ? value[name] : undefined;
-  const effective = history.faults.filter(
-    ({ phase, value }) => phase === "end" && fieldOf(value, "effective") === true,
-  );
+  const listEnded = (isEffective: boolean) =>
+    history.faults.filter(({ phase, value }) => phase === "end" && fieldOf(value, "effective") === isEffective);
+  const effective = listEnded(true);
   const ids = new Set(effective.map(({ fault }) => fault));
   const stopped = history.faults
     .filter(({ phase, fault, f }) => phase === "begin" && ids.has(fault) && RESTARTING.includes(f))
@@ -119,6 +122,7 @@ function measureExercised(config: JudgedRun["config"], history: History): Exerci
     workloads: { [config.workload.name === "custom" ? config.workload.title : config.workload.name]: 1 },
     nodes: { [config.nodes.length]: 1 },
     faults: Object.fromEntries(countEach(effective.map(({ f }) => f))),
+    idle: Object.fromEntries(countEach(listEnded(false).map(({ f }) => f))),
     restarts: stopped.reduce<number>((sum, nodes) => sum + (isArray(nodes) ? nodes.length : 0), 0),
     leaderChanges: typeof leaderChanges === "number" ? leaderChanges : null,
     operations,

@@ -7,7 +7,7 @@ import { sumExercised } from "../../src/experiment/run-outcome.js";
 /** A shard with ten runs of each test, `invalid` of which found a violation. */
 function shardOf(tests: readonly { readonly expected: "valid" | "invalid"; readonly invalid: number }[]): ShardFile {
   const header: CampaignHeader = {
-    format: 3,
+    format: 4,
     kind: "shard",
     version: "1",
     program: { commit: null, sources: {}, programs: {}, host: "a" },
@@ -82,6 +82,16 @@ test("runs that proved nothing are accepted only up to the stated share", () => 
   expect(judge(0)).toMatch(/^UNKNOWN[^]*t0: 2 of 10 runs proved nothing \(--allow-unknown accepts none\)/);
   expect(judge(0.19)).toMatch(/^UNKNOWN/);
   expect(judge(0.2)).toMatch(/^VALID.*2 runs proved nothing; up to 20(\.0)? % of each test are accepted/);
+});
+
+test("a campaign names the faults without an effect, and does not pass if no partition had one", () => {
+  const shard = shardOf([{ expected: "valid", invalid: 0 }]);
+  const judge = (faults: { readonly [kind: string]: number }): string => {
+    const exercised = { ...sumExercised([]), operations: 1, faults, idle: { partition: 2, delay: 1 } };
+    return formatCampaign(reportCampaign([{ ...shard, blocks: shard.blocks.map((one) => ({ ...one, exercised })) }]));
+  };
+  expect(judge({ kill: 3 })).toMatch(/^UNKNOWN[^]*t0: no partition had an effect/);
+  expect(judge({ kill: 3, partition: 1 })).toMatch(/^VALID[^]*no effect +2 partition, 1 delay/);
 });
 
 test.each([

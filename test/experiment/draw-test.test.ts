@@ -147,8 +147,7 @@ test("only kinds of faults that were drawn may stay without an effect", () => {
 test.each([
   ["at 1s pause n2 for 100ms; at 1s delay n2 > n3 latency=5ms for 100ms", "valid"],
   ["at 1s delay n2 > n3 latency=5ms for 100ms", "unknown"],
-  ["at 1s pause n2 for 100ms; at 1s cut n2 > n3 for 100ms", "unknown"],
-])("--allow-idle-kinds still requires a fault with an effect, and partitions with one: %s", async (faults, status) => {
+])("--allow-idle-kinds still requires a fault with an effect: %s", async (faults, status) => {
   // Followers send nothing to each other.
   const flags = { simulate: true, nodes: "3", rate: "50", timeLimit: "2", seed: "1", faults };
   const judge = async (more: object): Promise<string> => {

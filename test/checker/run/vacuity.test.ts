@@ -178,3 +178,13 @@ test("a kill tests nothing if every write before it failed or timed out", () => 
   expect(judge(w(1, 2, 1), 3).status).toBe("valid");
   expect(judge({ ...w(1, 2, 1), type: "fail" }, 0).status).toBe("valid");
 });
+
+test("a kind of fault may be allowed to stay idle, but not if the nodes went around it", () => {
+  const judge = (end: Json): string => {
+    const pause = [fault(2, "begin", null, "f2", "pause"), fault(6, "end", effect, "f2", "pause")];
+    const faults = [pause[0]!, fault(3, "begin"), pause[1]!, fault(7, "end", end)];
+    const options = { plannedFaults: ["f1", "f2"], allowIdleKinds: true };
+    return checkVacuity(history([w(0, 1, 1), r(4, 5, 1)], faults), options).status;
+  };
+  expect([judge({ effective: false }), judge({ effective: false, bypassed: true })]).toEqual(["valid", "unknown"]);
+});
