@@ -83,7 +83,8 @@ export const galera: BuiltInDatabase = {
 function startScript({ name, host, port, peers }: NodeSpec, server: { readonly [name: string]: string }): string {
   const options = {
     datadir: "$PWD/mysql",
-    socket: "$PWD/socket",
+    // Relative to the data directory, because paths of sockets are limited to 107 bytes.
+    socket: "../socket",
     bind_address: host,
     port,
     skip_grant_tables: 1,
