@@ -117,8 +117,9 @@ async function search(options: string, version: Version | null, symptom: RegExp,
       out,
     );
     if (!stdout.startsWith("{")) throw new Error(stderr);
-    const { runs, valid, invalid, violations } = (JSON.parse(stdout) as CampaignReport).tests[0]!;
+    const { runs, valid, invalid, error, violations } = (JSON.parse(stdout) as CampaignReport).tests[0]!;
     console.log(`${options}: ${runs} runs, ${valid} valid, ${invalid} invalid, exit code ${exitCode}, in ${out}`);
+    if (valid + invalid === 0 && error !== null) throw new Error(error);
     for (const { checker, title, foundAfterMs, failures } of violations) {
       console.log(`${checker}: ${title}\n${failures[0]?.command}`);
       if (symptom.test(`${checker}: ${title}`)) return { foundMs: usedMs + foundAfterMs, others, exitCode };
