@@ -10,6 +10,8 @@ import { effectsOfRow } from "./vacuity.js";
 
 export interface CompletionDetails {
   readonly interrupted: boolean;
+  /** Whether the database worked after the last fault, however little it did before. */
+  readonly recovered: boolean;
   /** What is missing for a pass; empty if nothing is. */
   readonly reasons: readonly string[];
 }
@@ -19,7 +21,11 @@ export interface CompletionDetails {
  * served clients on every node that should. Otherwise `unknown`, with what is missing and where. Never `invalid`.
  */
 export function checkCompletion(history: History, record: RunRecord | null): Verdict<CompletionDetails> {
-  const reasons = record?.end === "complete" ? listMissing(history, record) : [describeEarlyEnd(history, record)];
+  const { atEnd, before } =
+    record?.end === "complete"
+      ? listMissing(history, record)
+      : { atEnd: [describeEarlyEnd(history, record)], before: [] };
+  const reasons = [...atEnd, ...before];
   return {
     checker: "completed",
     status: reasons.length === 0 ? "valid" : "unknown",
@@ -28,7 +34,7 @@ export function checkCompletion(history: History, record: RunRecord | null): Ver
         ? "After the last fault, a write and all final reads succeeded."
         : `Inconclusive: ${reasons.join("; ")}.`,
     witness: [],
-    details: { interrupted: record?.end === "interrupted", reasons },
+    details: { interrupted: record?.end === "interrupted", recovered: atEnd.length === 0, reasons },
   };
 }
 
@@ -39,7 +45,8 @@ function describeEarlyEnd({ run = [] }: History, record: RunRecord | null): stri
     : "the run was interrupted: its history stops before the end";
 }
 
-function listMissing(history: History, record: RunRecord): readonly string[] {
+/** What is missing in the final phase, and before it. */
+function listMissing(history: History, record: RunRecord): Record<"atEnd" | "before", readonly string[]> {
   const columns = columnsOf(history);
   const { count, type, f, names, node, nodes, completed } = columns;
   const mainCount = countMainOperations(history);
@@ -72,13 +79,15 @@ function listMissing(history: History, record: RunRecord): readonly string[] {
       : [`${readOnly.join(", ")} accepted writes before, but none ${after}${errorOn(readOnly)}`]),
   ];
   const succeeded = type.subarray(0, mainCount).reduce((sum, one) => sum + Number(one === OK), 0);
-  if (hasWrite && !service.hasEarlierWrite) reasons.push("no write succeeded before the final phase");
+  const before: string[] = [];
+  if (hasWrite && !service.hasEarlierWrite) before.push("no write succeeded before the final phase");
   else if (succeeded < Math.min(FEW_SUCCESSES, SUCCESS_SHARE_MIN * mainCount))
-    reasons.push(`only ${succeeded} of ${formatCount(mainCount, "operation")} succeeded before the final phase`);
-  if (record.hasFinalReads) return reasons;
+    before.push(`only ${succeeded} of ${formatCount(mainCount, "operation")} succeeded before the final phase`);
+  if (record.hasFinalReads) return { atEnd: reasons, before };
   const unread = [...new Set(failed.slice(-LAST_ATTEMPTS).flatMap((op) => op.node ?? []))].sort();
   const where = unread.length === 0 ? "" : ` on ${unread.join(", ")}`;
-  return [...reasons, `the final reads did not succeed${where}${reasons.length === 0 ? errorOn(unread) : ""}`];
+  const unfinished = `the final reads did not succeed${where}${reasons.length === 0 ? errorOn(unread) : ""}`;
+  return { atEnd: [...reasons, unfinished], before };
 }
 
 /** Long faults may let almost everything fail. That is no test only if the successes are also few. */

@@ -4,6 +4,7 @@ import * as z from "zod";
 import { isArray, isObject, type Json } from "../../checker/base/json.js";
 import { countEach } from "../../checker/base/lists.js";
 import { columnsOf, OK } from "../../checker/history/operation-columns.js";
+import type { CompletionDetails } from "../../checker/run/completion.js";
 import { countMainOperations } from "../../checker/run/run-record.js";
 import { definitionOf, FAULT_KINDS } from "../../nemesis/fault.js";
 import type { JudgedRun } from "./figures.js";
@@ -84,7 +85,10 @@ const PICTURE_COLUMNS = 80;
 export function summarizeOutcome({ config, history, verdict }: JudgedRun): RunOutcome {
   const claimed = verdict.verdicts.filter(({ checker }) => verdict.claims.includes(checker));
   const coverage = claimed.find((one) => isEvidence(one) && one.status === "unknown");
-  const incomplete = claimed.find(({ checker, status }) => checker === NO_RECOVERY && status === "unknown");
+  const incomplete = claimed.find(
+    // Those of this checker.
+    ({ checker, details }) => checker === NO_RECOVERY && (details as CompletionDetails | null)?.recovered === false,
+  );
   return {
     stall:
       incomplete === undefined || verdict.status !== "unknown"

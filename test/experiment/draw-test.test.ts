@@ -157,3 +157,12 @@ test.each([
   };
   expect([await judge({}), await judge({ allowIdleKinds: true })]).toEqual(["unknown", status]);
 });
+
+test("a run in which faults left no time for operations is unknown, but the database has recovered", async () => {
+  const faults = "at 10ms kill n1 for 3s";
+  const flags = { simulate: true, nodes: "1", rate: "200", timeLimit: "3.01", seed: "1", faults };
+  const { test: config, schedule } = resolveTest(REFERENCE_SOURCE, flags);
+  const judged = await simulateRun(config, schedule, { allowVacuous: false });
+  const because = expect.stringContaining("before the final phase");
+  expect(summarizeOutcome({ config, ...judged })).toMatchObject({ status: "unknown", because, stall: null });
+});
