@@ -1,6 +1,6 @@
 /** Which programs a test uses: those on PATH, in another directory (`--db-bin`), or of a container image (`--db-image`). */
 
-import { existsSync, statSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
 import {
   type ContainerImage,
@@ -60,11 +60,13 @@ function preferProgramsIn(dir: string): void {
 }
 
 /** Otherwise the version on PATH would be tested in place of the one that the user means. */
-function requireProgramsIn(dir: string, { programs = [] }: DatabaseDefinition): void {
+function requireProgramsIn(dir: string, { name, programs = [] }: DatabaseDefinition): void {
   const commands = programs.map(({ command }) => command).filter((command) => !command.includes("/"));
   const present = commands.filter((command) => existsSync(join(dir, command)));
   if (commands.length > 0 && present.length === 0)
     throw new ProgramError(`--db-bin ${dir}: expected a directory with ${commands.join(" or ")}`);
+  if (commands.length === 0 && !readdirSync(dir).some((file) => findExecutable(file) === resolve(dir, file)))
+    throw new ProgramError(`--db-bin ${dir}: expected a directory with the programs of ${name}, but it has none`);
   const skipped = present.find((command) => findExecutable(command) !== resolve(dir, command));
   if (skipped !== undefined)
     throw new ProgramError(`--db-bin ${dir}: ${skipped} is not executable (chmod +x ${join(dir, skipped)})`);

@@ -164,3 +164,11 @@ test("--db-bin without a usable program is refused, instead of testing the one o
   writeFileSync(join(bin, "etcd"), "#!/bin/sh\nexit 1\n", { mode: 0o644 });
   expect(await run()).toMatchObject({ exitCode: 254, stderr: expect.stringContaining("etcd is not executable") });
 });
+
+test("--db-bin without any program is refused, also if the definition lists none", async () => {
+  const [bin, file] = [freshDir(), join(freshDir(), "db.mjs")];
+  const client = "() => ({ read: async () => null, write: async () => {} })";
+  writeFileSync(file, `export default { name: "mine", start: { command: "sleep" }, client: ${client} };`);
+  const result = await execa(process.execPath, [program, "run", "--db", file, "--db-bin", bin], { reject: false });
+  expect(result).toMatchObject({ exitCode: 254, stderr: expect.stringContaining("programs of mine, but it has none") });
+});
