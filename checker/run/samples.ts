@@ -126,7 +126,10 @@ function classifyResult({ type, f, names, completed, errors }: OperationColumns,
   const error = errors.get(row) ?? "";
   if (type[row] === FAIL) {
     // Other tools give no reason when a compare-and-set fails or a lock is taken.
-    if (error === "" ? !["read", "write"].includes(names[f[row]!]!) : REJECTION.test(errorName(error))) return REJECTED;
+    const name = names[f[row]!]!;
+    const isRejection = error === "" ? !["read", "write"].includes(name) : REJECTION.test(errorName(error));
+    // These have no condition that could be unmet.
+    if (isRejection && name !== "write" && name !== "send") return REJECTED;
     if (ABORT.test(errorName(error))) return ABORTED;
   }
   if (CONNECTION_REFUSED.test(error)) return REFUSED;
