@@ -136,7 +136,9 @@ const ERROR_LENGTH_MAX = 200;
 const explainMissingEffects = (history: History, { okReads, okWrites }: Counts): readonly string[] => {
   const missing = [...(okReads === 0 ? ["no read returned"] : []), ...(okWrites === 0 ? ["no write succeeded"] : [])];
   if (missing.length === 0) return [];
-  const [first] = [...countEach(columnsOf(history).errors.values())].sort(([, a], [, b]) => b - a);
+  // A mismatch is an answer, so other errors explain more.
+  const weigh = ([error, count]: readonly [string, number]): number => (error.startsWith("mismatch") ? 0 : count);
+  const [first] = [...countEach(columnsOf(history).errors.values())].sort((a, b) => weigh(b) - weigh(a));
   return first === undefined
     ? missing
     : [...missing, `${formatCount(first[1], "operation")} ended with "${first[0].slice(0, ERROR_LENGTH_MAX)}"`];

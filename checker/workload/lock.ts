@@ -112,7 +112,7 @@ function describeOverlap([first, second]: readonly [Holder, Holder]): Finding {
       ? `only ${sinceMs} ms of its lease of ${first.leaseMs} ms had passed`
       : `it had asked for a lease of ${first.leaseMs} ms ${sinceMs} ms before, and without fencing nothing stops a holder whose lease has run out`;
   return {
-    kind: "overlapping holders",
+    kind: "overlapping",
     because: `${nameClient(second)} acquired ${nameLock(second)} while ${nameClient(first)} still held it: ${lease}`,
     proof: [first.acquire, second.acquire, ...(first.release === null ? [] : [first.release])],
   };

@@ -205,7 +205,10 @@ async function performBuiltIn(
   switch (op.f) {
     case "acquire": {
       const { owner, leaseMs } = op.value as LockRequest;
-      return (await client.acquireLock!(name, { ...options, owner: String(owner), leaseMs })) ?? null;
+      const token: Json | undefined = await client.acquireLock!(name, { ...options, owner: String(owner), leaseMs });
+      // A forgotten result must not turn off the check of the tokens.
+      if (token === undefined) throw new Error("acquireLock returned undefined (null means that there are no tokens)");
+      return token;
     }
     case "release":
       await client.releaseLock!(name, { ...options, owner: String((op.value as LockRequest).owner) });

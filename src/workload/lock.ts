@@ -28,7 +28,7 @@ export const LOCK: WorkloadDefinition<LeaseOptions> = {
   operations: "acquire and release of locks with leases",
   finds: "two holders, fencing tokens out of order",
   property: "Mutual exclusion",
-  violation: "no mutual exclusion",
+  violation: "two holders, or wrong tokens",
   methods: ["acquireLock", "releaseLock", "read"],
   options: {
     // The final phase must outlast a lease.

@@ -106,6 +106,15 @@ test.each([
   expect(summary).toMatch(expected);
 });
 
+test("lock: a client that forgets to return the token does not pass", async () => {
+  const open = createLockService(null);
+  const forgetful = (): DatabaseClient => {
+    const client = open();
+    return { ...client, acquireLock: async (...args) => void (await client.acquireLock?.(...args)) as never };
+  };
+  expect((await run(forgetful, LOCK)).summary).toMatch(/^unknown: .*acquireLock returned undefined/);
+});
+
 type LogBug = "drops a message" | "stores a message twice" | "reuses an offset";
 
 /** Offsets have gaps, a read returns at most three messages, and some replies are lost. The bug hits one message in twenty. */
