@@ -52,6 +52,7 @@ const ROWS: readonly Row[] = [
     symptom: /^watch/,
     affected: ETCD_3_4_23,
     control: ETCD_3_5_16,
+    isMissed: true,
   },
   {
     name: "NATS 2.9.10",
@@ -73,6 +74,7 @@ const ROWS: readonly Row[] = [
     symptom: /^survived/,
     affected: conda("etcd", "3.4.7"),
     control: ETCD_3_5_16,
+    isMissed: true,
   },
   {
     name: "etcd 3.5.16",
