@@ -57,7 +57,7 @@ function listMissing(history: History, record: RunRecord): Record<"atEnd" | "bef
     if (names[f[row]!] === "dump") continue;
     const { writes } = effectsOfRow(columns, row, record.operations);
     if (type[row] === OK) service.add(nodes[node[row]!] ?? "", writes, row >= mainCount);
-    else if (writes) service.addFailedWrite(columns.errors.get(row) ?? null);
+    else if (writes) service.addFailedWrite(nodes[node[row]!] ?? "", columns.errors.get(row) ?? null);
   }
   const failed = Array.from({ length: count - mainCount }, (_, i) => columns.operation(mainCount + i)).filter(
     (op) => op.type !== "ok" && op.f !== "dump",
@@ -104,8 +104,8 @@ function quoteError(failed: readonly Operation[]): string {
   return `: ${formatCount(first[1], "operation")} ended with "${first[0].slice(0, ERROR_LENGTH_MAX)}"`;
 }
 
-/** Where only a leader accepts writes, it may hand over once before any fault and any failed write, but not twice. */
-const CALM_TURNS_MIN = 3;
+/** Where only a leader accepts writes, it may hand over unnoticed, but not again and again without refusing or failing one. */
+const SMOOTH_TURNS_MIN = 3;
 /** It does not change this often between two faults. */
 const TURNS_MIN = 6;
 /** During other faults than kills, it may be deposed again and again. */
@@ -124,8 +124,8 @@ export class Service {
   #lastWriter: string | null = null;
   #turns = 0;
   #hasSeveralWriters = false;
-  /** Nothing suggests a change of the leader so far: no fault, and no write that a node refused or left unanswered. */
-  #isCalm = true;
+  /** The nodes of the latest turns, since which there was no fault, and none of them refused a write or left it unanswered. */
+  #smoothTurns: string[] = [];
 
   /** `serving`: as in `RunPlan`. */
   constructor(serving: readonly string[]) {
@@ -140,12 +140,12 @@ export class Service {
   addFault({ f, phase }: { readonly f: string; readonly phase: "begin" | "end" }): void {
     if (f !== "kill") this.#activeFaults += phase === "begin" ? 1 : -1;
     this.#turns = 0;
-    this.#isCalm = false;
+    this.#smoothTurns = [];
   }
 
   /** Adds a write that failed or whose outcome is unknown. A compare-and-set that found another value is an answer. */
-  addFailedWrite(error: string | null): void {
-    if (error?.startsWith("mismatch") !== true) this.#isCalm = false;
+  addFailedWrite(node: string, error: string | null): void {
+    if (error?.startsWith("mismatch") !== true && this.#smoothTurns.includes(node)) this.#smoothTurns = [];
   }
 
   /** Adds a successful operation when it completes. */
@@ -153,8 +153,10 @@ export class Service {
     if (isFinal) this.#served.add(node);
     if (!isWrite) return;
     (isFinal ? this.#written : this.#writers).add(node);
-    const turnsMin = this.#isCalm ? CALM_TURNS_MIN : this.#activeFaults === 0 ? TURNS_MIN : TURNS_IN_FAULT_MIN;
-    if (!isFinal && node !== this.#lastWriter && ++this.#turns >= turnsMin) this.#hasSeveralWriters = true;
+    if (!isFinal && node !== this.#lastWriter && !this.#hasSeveralWriters) {
+      const turnsMin = this.#activeFaults === 0 ? TURNS_MIN : TURNS_IN_FAULT_MIN;
+      this.#hasSeveralWriters = ++this.#turns >= turnsMin || this.#smoothTurns.push(node) >= SMOOTH_TURNS_MIN;
+    }
     this.#lastWriter = node;
   }
 

@@ -103,7 +103,7 @@ export class RunTracker {
         latest.candidates = latest.candidates.filter(({ end }) => end > latest.acknowledged);
     }
     const { writes } = effectsOf(event.f, invocation.value, this.#operations);
-    if (event.type !== "ok" && writes) this.#service.addFailedWrite(event.error ?? null);
+    if (event.type !== "ok" && writes) this.#service.addFailedWrite(event.node ?? "", event.error ?? null);
     if (event.type === "ok") {
       if (writes && this.#keepsWrites) this.writes.acknowledged.push(event.value);
       if (writes && this.#isFinal) this.finalWrites++;

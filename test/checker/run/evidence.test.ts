@@ -89,12 +89,16 @@ test("a violation stays one if the run was interrupted later", () => {
   );
 });
 
+/** Each of the nodes accepts a write and refuses the next, as a leader that is deposed. */
+const deposeEach = (nodes: readonly string[]) =>
+  nodes.flatMap((node) => [...call(node, "write", 1), ...call(node, "write", 1, "fail")]);
+
 test("nodes that took turns at accepting writes must all accept one at the end", () => {
   const writes = (...nodes: readonly string[]) => nodes.flatMap((node) => call(node, "write", 1));
   expect(judge({ early: writes("n1", "n2", "n1", "n2", "n1", "n2") })).toContain(
     "n2 accepted writes before, but none after",
   );
-  const turns = (count: number) => writes(...Array.from({ length: count }, (_, i) => `n${2 - (i % 2)}`));
+  const turns = (count: number) => deposeEach(Array.from({ length: count }, (_, i) => `n${2 - (i % 2)}`));
   expect(judge({ ...PARTITION, during: turns(20) })).toContain("n2 accepted writes before, but none after");
   expect(judge({ ...PARTITION, during: turns(10) })).toMatch(/^valid/);
   expect(judge({ during: turns(10) })).toContain("n2 accepted writes before, but none after");
@@ -172,14 +176,17 @@ test("only a start that overlaps another fault is excused, and none after the la
   );
 });
 
-test("a few turns at writing count only between two faults, or if nothing has failed", () => {
+test("a few turns at writing count only between two faults, or if nothing has failed on these nodes", () => {
   const writes = (nodes: string) => nodes.split(" ").flatMap((node) => call(node, "write", 1));
   const turns = writes("n1 n2 n1 n2 n1 n2");
   expect(judge({ heal: [...COMPLETE.heal, ...writes("n2 n1 n2 n1 n2 n1")] })).toContain("n2 accepted writes before");
-  expect(judge({ ...PARTITION, during: turns })).toMatch(/^valid/);
+  const deposed = deposeEach(["n1", "n2", "n1", "n2"]);
+  expect(judge({ ...PARTITION, during: [...deposed, ...deposed] })).toMatch(/^valid/);
   expect(judge({ early: writes("n1 n2 n1") })).toContain("n2 accepted writes before");
-  const deposed = [...call("n1", "write", 1, "fail"), ...writes("n1 n2 n1 n2")];
-  expect(judge({ early: deposed, heal: [...COMPLETE.heal, ...writes("n1 n2 n1 n2")] })).toMatch(/^valid/);
+  expect(judge({ early: deposed, heal: [...COMPLETE.heal, ...deposed] })).toMatch(/^valid/);
+  // A node that is down says nothing about the others.
+  const besideDown = ["n2", "n1", "n2"].flatMap((node) => [...call("n3", "write", 1, "fail"), ...writes(node)]);
+  expect(judge({ during: besideDown })).toContain("n2 accepted writes before");
   expect(judge({ early: writes("n2 n2 n2 n2 n1 n1 n1 n1") })).toMatch(/^valid/);
   expect(judge({ early: turns, write: [...call("n2", "write", 2), ...COMPLETE.write] })).toMatch(/^valid/);
 });
