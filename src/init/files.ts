@@ -72,7 +72,7 @@ run: { ${nodes === null ? "" : `nodes: ${nodes}, `}time-limit: 10s, rate: 200 } 
 retries: 2 # after a missed limit, never after a proven violation
 tests:
   - { name: no faults, run: { workload: unique-register, rate: max } } # rare defects need many operations
-  - { name: network partitions, run: { nemesis: partition } }
+  - { name: network partitions, run: { nemesis: partition, workload: unique-register, fault-length: 2s..3s, time-limit: 20s } }
   - { name: killed nodes, run: { nemesis: kill } }
   - { name: all nodes are killed at once, run: { nemesis: kill, target: all } } # remove it if data is in memory only
   # - { name: limits, run: { nemesis: partition }, expect: [converges within 5s, lost writes = 0] }
