@@ -53,7 +53,10 @@ export function listPossibleFaults(database: Database, flags: RunFlags, calm: Te
     withFaults.some((one) => one === hazard) && (calm.nodes.length > 2 || !["wipe", "file-damage"].includes(hazard));
   const avoided = Object.entries(HAZARDOUS).flatMap(([hazard, faults]) => (isTolerated(hazard) ? [] : faults));
   const system = createSystem(calm);
-  const supported = listSupportedParams(system);
+  const supported: ReturnType<typeof listSupportedParams> = {
+    ...listSupportedParams(system),
+    "partition.modes": system.network?.cutModes ?? ["drop"],
+  };
   const kinds = listSupportedFaults(system).filter(
     (kind) =>
       DRAWN_KINDS.includes(kind) &&

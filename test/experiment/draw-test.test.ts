@@ -105,6 +105,9 @@ test("--nemesis all has every fault that the cluster supports and that keeps the
   expect(all.nemesis.faults).not.toContain("damage");
   expect(all.nemesis.faults).not.toContain("slow-close");
   expect(new Set(schedule.faults.map(({ fault }) => fault.f))).toEqual(new Set(all.nemesis.faults));
+  // Also where the network has only some ways to cut a link.
+  const simulated = resolveTest(REFERENCE_SOURCE, { nemesis: "all", mode: "raft", simulate: true });
+  expect(simulated.test.nemesis.faults).toContain("partition");
   const single = resolveTest(REFERENCE_SOURCE, { nemesis: "all", nodes: "1", simulate: true });
   expect(single.test.nemesis.faults).not.toContain("partition");
   // Without anti-entropy, replicas converge only if no message is lost.
