@@ -190,7 +190,11 @@ class Draft {
     const { failoverMs = FAILOVER_MS, withoutFaults: excluded = [] } = code.database.tolerance?.(test) ?? {};
     // A single node has no others that go on without it.
     const paces = PACES.filter(({ needsPeers }) => !needsPeers || test.nodes.length > 1);
-    const wanted = chooseByWeight(paces, this.#spread("pace"));
+    const isStream = STREAMS.includes(test.workload.name);
+    const wanted = chooseByWeight(
+      paces.map((pace) => ({ pace, weight: (isStream && pace.streamWeight) || pace.weight })),
+      this.#spread("pace"),
+    ).pace;
     const faults = this.#chooseFaults(planned, wanted);
     const kinds = faults.map(({ kind }) => kind);
     const pace = kinds.length === 0 ? CALM : wanted === CALM ? BRIEF : wanted;
@@ -217,10 +221,10 @@ class Draft {
       if (shapes.length > 0)
         this.#add({ partitions: isOutage ? "one" : drawSome(shapes, 0.3, this.#pick, "shapes").join(",") });
     }
-    this.#drawParams(faults, failoverMs);
+    this.#drawParams(faults, failoverMs, !isOutage && this.#pick("flaps") < 0.2);
   }
 
-  #drawParams(faults: readonly Pick<PossibleFault, "kind" | "params">[], failoverMs: number): void {
+  #drawParams(faults: readonly Pick<PossibleFault, "kind" | "params">[], failoverMs: number, flaps: boolean): void {
     // The first word is the usual one, such as SIGKILL.
     for (const [param, words] of faults.flatMap(({ params }) => Object.entries(params))) {
       const some = this.#pick(`usual/${param}`) < 0.6 ? words.slice(0, 1) : drawSome(words, 0.5, this.#pick, param);
@@ -232,8 +236,7 @@ class Draft {
       const kind = faults.find((fault) => spec.kinds.some((owner) => owner === fault.kind))?.kind;
       if (kind === undefined || kind === "clock" || spec.among !== undefined) continue;
       if (param.startsWith("flap.")) {
-        if (this.#pick("flaps") < 0.2)
-          this.#add({ [`faultParam ${param}`]: spec.limits.unit === "ms" ? times : "0.5" });
+        if (flaps) this.#add({ [`faultParam ${param}`]: spec.limits.unit === "ms" ? times : "0.5" });
       } else if (spec.limits.unit === "ms" && this.#pick(`times/${kind}`) < 0.6)
         this.#add({ [`faultParam ${param}`]: times });
     }
@@ -294,6 +297,8 @@ const FAILOVER_MS = 2000;
 /** How long faults last and how often they come, in multiples of the failover time. */
 interface Pace {
   readonly weight: number;
+  /** Instead of `weight`, for `STREAMS`. */
+  readonly streamWeight?: number;
   readonly length: readonly [number, number];
   /** From the end of one fault to the next. */
   readonly calm: readonly [number, number];
@@ -307,8 +312,12 @@ const BRIEF: Pace = { weight: 3, length: [0.002, 0.3], calm: [0.3, 1.5] };
 /** The cluster has just begun to react, or just finished. */
 const FAILOVER: Pace = { weight: 4, length: [0.3, 3], calm: [0.7, 2], needsPeers: true };
 /** One node is away while the others write as much as they can, so that it falls far behind. */
-const OUTAGE: Pace = { weight: 2, length: [8, 14], calm: [2, 3], needsPeers: true };
+const OUTAGE: Pace = { weight: 2, streamWeight: 9, length: [8, 14], calm: [2, 3], needsPeers: true };
 const PACES = [BRIEF, CALM, FAILOVER, OUTAGE];
+/** Their readers need every change. A node that catches up from a snapshot gets only the result, which is enough for the others. */
+const STREAMS: readonly string[] = ["watch", "log"];
+/** Each waits for its write to be durable, so only many together fill the log of a real database. */
+const OUTAGE_CLIENTS = 32;
 
 /** The share of the runs that have a kind. Most published bugs need one of these. */
 const MAIN_KINDS: { readonly [kind: string]: number } = {
@@ -323,12 +332,7 @@ const OUTAGES: readonly string[] = ["partition", "partition", "partition", "paus
 
 function drawSubset(possible: readonly PossibleFault[], pace: Pace, pick: LabelledDraw): readonly PossibleFault[] {
   const outages = OUTAGES.flatMap((name) => possible.filter(({ kind }) => kind === name));
-  if (pace === OUTAGE && outages.length > 0) {
-    const outage = pickOne(outages, pick("outage"));
-    // Nodes that restart meanwhile forget what they kept in memory for the one that is away.
-    const restarts = outage.kind === "partition" && pick("restarts") < 0.6;
-    return [outage, ...possible.filter(({ kind }) => restarts && kind === "rolling")];
-  }
+  if (pace === OUTAGE && outages.length > 0) return [pickOne(outages, pick("outage"))];
   // A slow close needs a connection that is closed during the fault, which is rare.
   const likely = possible.filter(({ kind }) => kind !== "slow-close" || pace === FAILOVER);
   // About one of the others, however many there are.
@@ -372,6 +376,7 @@ function drawTiming({ pace, failoverMs, kinds, test, limitMs }: TimingInput, pic
   const timeLimitMs =
     limitMs ?? clamp(pace === OUTAGE ? 1.35 * longest * unitMs : rounds * intervalMs, [runMs[0], runMaxMs]);
   const realRates = pace === CALM || pace === OUTAGE ? ["max"] : ["max", "max", "100", "300"];
+  const clients = pace === OUTAGE && test.simulated !== true ? [OUTAGE_CLIENTS] : [4, 10, 10, 16];
   return {
     timeLimit: formatMs(timeLimitMs),
     rate:
@@ -379,7 +384,7 @@ function drawTiming({ pace, failoverMs, kinds, test, limitMs }: TimingInput, pic
         ? Math.ceil((1000 * between(SIMULATED_OPERATIONS, "rate")) / timeLimitMs)
         : pickOne(realRates, pick("rate")),
     // Each node has a client that writes and one that reads.
-    concurrency: Math.max(2 * test.nodes.length, pickOne([4, 10, 10, 16], pick("concurrency"))),
+    concurrency: Math.max(2 * test.nodes.length, pickOne(clients, pick("concurrency"))),
     timeout: formatMs(clamp(failoverMs * between([0.25, 3], "timeout"), timeoutMs)),
     faultLength: `${formatMs(shortest * unitMs)}..${formatMs(longest * unitMs)}`,
     nemesisInterval: formatMs(Math.max(20, intervalMs)),

@@ -50,6 +50,19 @@ test("forty seeds of a real database vary everything, and their options repeat t
   }
 });
 
+test("half of the tests of a stream keep one node away for long, while many clients write", async () => {
+  const source = await requireSource("etcd");
+  const listOutages = (workload: string) =>
+    drawMany(source, { workload, nodes: "3" }, 20).filter((one) => faultsOf([one]).some(({ forMs }) => forMs > 10_000));
+  const outages = listOutages("watch");
+  expect(outages.length).toBeGreaterThanOrEqual(9);
+  expect(listOutages("register").length).toBeLessThanOrEqual(5);
+  for (const { test: drawn, setting } of outages) {
+    expect(drawn).toMatchObject({ concurrency: 32, rate: null });
+    expect(setting["faultParam"] ?? "").not.toContain("flap");
+  }
+});
+
 test("deletes are drawn only for the reference store", () => {
   const hasDeletes = ({ setting }: DrawnTest): boolean => "deleteRate" in setting;
   expect(drawMany(defineStore({}), {}, 20).some(hasDeletes)).toBe(false);
