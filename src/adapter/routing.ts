@@ -21,7 +21,7 @@ interface RoutingOptions {
 export function routeClients(clients: ClusterClients, { definition, test, writers }: RoutingOptions): ClusterClients {
   const { homes, open } = clients;
   const hasFollowers = writers !== null && writers.length > 0 && writers.length < homes.length;
-  const { writeNodes = hasFollowers ? "leader" : null } = definition;
+  const { clientNodes, writeNodes = hasFollowers || clientNodes === "leader" ? "leader" : null } = definition;
   if (writeNodes === null) return clients;
   const follow = (f: "read" | "write"): Route =>
     routeByProbes(homes, writers ?? [], async (node) => {
@@ -33,7 +33,7 @@ export function routeClients(clients: ClusterClients, { definition, test, writer
       return (await client.invoke({ ...op, process: -1, time: 0 }).finally(() => client.close())).type === "ok";
     });
   const routeWrite = writeNodes === "leader" ? follow("write") : routeAmong(writeNodes, test.nodes);
-  const routeRead: Route = definition.clientNodes === "leader" ? follow("read") : (home) => home;
+  const routeRead: Route = clientNodes === "leader" ? follow("read") : (home) => home;
   const isRead = ({ f, value }: Invocation, mapping: TxnMapping | null): boolean => {
     if (test.workload.name === "custom") return test.workload.operations[f] === "read";
     return mapping === null ? !effectsOf(f, value).writes : isReadOnlyTxn(mapping.steps(f, value));

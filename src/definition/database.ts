@@ -191,12 +191,12 @@ export interface DatabaseDefinition<F extends string = never> {
   readonly attach?: AttachConfig;
   /**
    * The nodes that clients connect to, for example a fixed primary. Each of them must serve clients at the end of a run.
-   * "leader": clients connect to all nodes, but only the current leader serves them. Default: all.
+   * "leader": only the current leader serves clients, and they follow it. Default: all.
    */
   readonly clientNodes?: readonly string[] | "leader";
   /**
-   * The nodes that get the writes of all clients. "leader": those that accept writes at the time. Default: as the preflight
-   * finds, or else each client's own node.
+   * The nodes that get the writes of all clients. "leader": those that accept writes at the time. Default: "leader" if
+   * `clientNodes` is, else as the preflight finds, or else each client's own node.
    */
   readonly writeNodes?: readonly string[] | "leader";
   /** false: the requests of `http` are not tried out before a run. */

@@ -1,6 +1,6 @@
 /** Real databases, once each, and under partitions and kills as an ordinary user. `test/soak/databases.soak.ts` tests all settings and known violations. */
 
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { findProgram } from "../../src/definition/installed-program.js";
@@ -39,6 +39,14 @@ test.skipIf(missingFor("redis"))("Redis loses acknowledged writes when its prima
   expect([status, because]).toEqual(["invalid", expect.stringContaining("not linearizable")]);
   // Kept, because it may show the cause.
   expect(existsSync(join(dir, "data"))).toBe(true);
+});
+
+test.skipIf(missingFor("redis"))("clients of a healthy Redis with Sentinel go to the primary", async () => {
+  const { dir } = await runDatabase(1, "--db", "redis", "--time-limit", "4");
+  const events = readFileSync(join(dir, "history.jsonl"), "utf8").trim().split("\n");
+  const refused = events.filter((line) => line.includes('"not-leader'));
+  // Two of three operations would be, if clients stayed on their own nodes.
+  expect(refused.length).toBeLessThan(events.filter((line) => line.includes('"ok"')).length / 10);
 });
 
 for (const [expected, run] of [
