@@ -86,7 +86,10 @@ function listMissing(history: History, record: RunRecord): Record<"atEnd" | "bef
   if (record.hasFinalReads) return { atEnd: reasons, before };
   const unread = [...new Set(failed.slice(-LAST_ATTEMPTS).flatMap((op) => op.node ?? []))].sort();
   const where = unread.length === 0 ? "" : ` on ${unread.join(", ")}`;
-  const unfinished = `the final reads did not succeed${where}${reasons.length === 0 ? errorOn(unread) : ""}`;
+  const last = failed.at(-1);
+  // A workload may read with another operation, such as taking a lock to see that it is free.
+  const how = last === undefined || last.f === "read" || last.key === null ? "" : ` (${last.f} of ${last.key})`;
+  const unfinished = `the final reads${how} did not succeed${where}${reasons.length === 0 ? errorOn(unread) : ""}`;
   return { atEnd: [...reasons, unfinished], before };
 }
 

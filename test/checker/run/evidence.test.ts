@@ -71,6 +71,11 @@ test.each<[string, Partial<typeof COMPLETE>, string]>([
   ],
   ["has no final reads", { reads: [] }, "the final reads did not succeed"],
   [
+    "ends with a lock that is not free",
+    { readN2: [...COMPLETE.readN2, ...call("n1", "acquire", null, "fail")], reads: [] },
+    "the final reads (acquire of k) did not succeed on n1",
+  ],
+  [
     "has a node that served only before",
     { readN2: call("n2", "read", null, "fail") },
     'n2 served no operation after the last fault: 1 operation ended with "crash: HTTP 500"',
