@@ -182,6 +182,14 @@ describe("an outage", () => {
     expect(writesOf([...around, ...aborts.slice(0, 5), ...mismatches]).availability).toBe(1);
   });
 
+  test.each(["write", "send"])("includes the time in which every %s is refused, whatever the error is called", (f) => {
+    const refused = steady(1000, 2000, { f, type: "fail", error: "not-found: no such stream" });
+    expect(writesOf([...steady(0, 1000, { f }), ...refused, ...steady(2000, 3000, { f })])).toMatchObject({
+      rejected: 0,
+      longestOutageMs: expect.closeTo(1000, -1.5),
+    });
+  });
+
   test("of one node lowers the availability by its share of the clients", () => {
     const n2 = { process: 1, node: "n2" };
     const given = history([
