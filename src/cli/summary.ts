@@ -8,6 +8,7 @@ import { OPERATION_KINDS, type PerformanceDetails } from "../../checker/run/perf
 import { describeAvailability, describeFigures } from "../../checker/run/performance-text.js";
 import { hasAllowedExits } from "../../checker/run/survival.js";
 import { findDetails, type Verdict } from "../../checker/verdict.js";
+import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { escapeInvisible } from "../report/chart/html.js";
 import { capitalize, truncate } from "../report/chart/format.js";
 import type { IllustratedViolation } from "../report/violations.js";
@@ -35,7 +36,9 @@ export function formatSummary(verdict: RunVerdict, violations: readonly Illustra
     "",
     ...(picture.length === 0 ? formatMeasurements(verdict, columns) : []),
     ...describeConvergence(verdict, violations[0]).flatMap((text) => formatField("also", text, columns)),
-    ...(strongest === null ? [] : [`  observed   ${strongest}`]),
+    ...(strongest === null
+      ? describeChecked(verdict).flatMap((text) => formatField("checked", text, columns))
+      : [`  observed   ${strongest}`]),
     ...(lostWrites === null || lostWrites.count === 0 ? [] : [`  lost       ${describeLostWrites(lostWrites)}`]),
     ...verdicts.filter(hasAllowedExits).flatMap(({ because }) => formatField("exits", because, columns)),
     ...(status === "valid" && strongest === null && violated.length > 0
@@ -43,6 +46,15 @@ export function formatSummary(verdict: RunVerdict, violations: readonly Illustra
       : []),
   ].join("\n");
 }
+
+/** Workloads with a checker of their own have no level of consistency. It says what it saw, and what it could not check. */
+const describeChecked = ({ status, verdicts, claims }: RunVerdict): readonly string[] =>
+  verdicts
+    .filter(
+      ({ checker }) =>
+        status === "valid" && claims.includes(checker) && WORKLOAD_CHECKERS.some((one) => one === checker),
+    )
+    .map(({ because }) => because);
 
 /** A stale read may be intended, and must not hide that replicas never caught up. */
 const describeConvergence = (
