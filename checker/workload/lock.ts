@@ -13,6 +13,8 @@ import { type Extent, findOverlaps } from "./overlaps.js";
 const CHECKER = "lock";
 /** Share of a lease that is certain. The rest allows for clocks that run at different speeds, or round. */
 const CERTAIN_SHARE = 0.9;
+/** A few refusals of a released lock may be due to a next holder whose reply was late or lost. */
+const IGNORED_RELEASES_MIN = 5;
 
 /**
  * Operations, whose key is the name of the lock:
@@ -49,6 +51,8 @@ export function checkLock(history: History): Verdict<unknown> {
   if (findings.length > 0) return reportFindings(CHECKER, findings, details);
   if (holders.length === locks.length) return unknownVerdict(CHECKER, "no lock had a second holder", details);
   if (refusals.length === 0) return unknownVerdict(CHECKER, "no lock was refused because it was held", details);
+  if (areReleasesIgnored(locks, refusals))
+    return unknownVerdict(CHECKER, "no release freed its lock: each was refused until its lease had run out", details);
   const tokens = holders.some(({ token }) => token !== null)
     ? "with increasing fencing tokens"
     : "no fencing tokens checked";
@@ -61,6 +65,8 @@ interface Holder extends Extent {
   readonly acquire: Operation;
   readonly release: Operation | null;
   readonly leaseMs: number;
+  /** Until then the lease is certain. */
+  readonly expiryNs: number;
   readonly isFenced: boolean;
   readonly token: number | null;
 }
@@ -93,12 +99,24 @@ function createMeasure({ operations, faults }: History): (grants: readonly Opera
         acquire,
         release,
         leaseMs,
+        expiryNs,
         isFenced,
         token: isFenced && typeof acquire.result === "number" ? acquire.result : null,
         begunBy: completionOf(acquire),
         lastsUntil: release === null ? expiry : isFenced ? Math.min(expiry, release.invoked) : release.invoked,
       };
     });
+}
+
+/** Locks that change hands only when a lease runs out exclude each other, but nobody has seen a release work. */
+function areReleasesIgnored(locks: readonly (readonly Holder[])[], refusals: readonly Operation[]): boolean {
+  const isHandedOver = (lock: readonly Holder[]): boolean =>
+    lock.slice(1).some(({ acquire }, i) => acquire.completedTime! < lock[i]!.expiryNs);
+  if (locks.some(isHandedOver)) return false;
+  const isIgnored = ({ release, expiryNs }: Holder): boolean =>
+    release?.type === "ok" &&
+    refusals.some((op) => op.key === release.key && op.invoked > release.completed! && op.completedTime! < expiryNs);
+  return locks.flat().filter(isIgnored).length >= IGNORED_RELEASES_MIN;
 }
 
 const nameClient = ({ acquire: { process, node } }: Holder): string =>

@@ -62,7 +62,7 @@ test("watch: a violation that is not promised is no pass, and kvtest check shows
   expect([exitCode, stdout]).toEqual([1, expect.stringMatching(/Subscriber \d on n\d received .* twice/)]);
 });
 
-type LockBug = "grants every request" | "ends leases early" | "forgets its tokens";
+type LockBug = "grants every request" | "ends leases early" | "forgets its tokens" | "ignores releases";
 
 /** `stallMs`: how long one read in fifty takes. */
 function createLockService(bug: LockBug | null, stallMs = 0): () => DatabaseClient {
@@ -78,7 +78,7 @@ function createLockService(bug: LockBug | null, stallMs = 0): () => DatabaseClie
     },
     async releaseLock(name, { owner }) {
       if (locks.get(name)?.owner !== owner) throw new DefiniteError("mismatch", "lost");
-      locks.delete(name);
+      if (bug !== "ignores releases") locks.delete(name);
     },
   });
 }
@@ -104,6 +104,17 @@ test.each([
   const { summary } = await run(createLockService(bug, 230), LOCK);
   expect(summary).toMatch(/^invalid: lock: /);
   expect(summary).toMatch(expected);
+});
+
+test("lock: a service that ignores releases does not pass", async () => {
+  const { summary } = await run(createLockService("ignores releases"), { ...LOCK, timeLimit: "2s" });
+  expect(summary).toMatch(/^unknown: .*no release freed its lock/);
+});
+
+test("lock: the summary of a pass has the grants and refusals", async () => {
+  const { dir } = await run(createLockService(null), LOCK);
+  const { stdout } = await kvtest(["check", dir], dir);
+  expect(stdout).toMatch(/checked +each lock had one holder[^]*\(\d+\s+grants,\s+\d+\s+refusals\)/);
 });
 
 test("lock: a client that forgets to return the token does not pass", async () => {
