@@ -6,8 +6,8 @@ import type { CampaignReport } from "../../src/experiment/campaign-report.js";
 import { PLANTED_BUGS } from "../../src/replica/protocol/planted-bugs.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 
-/** For each bug. A count of runs gives the same result on every machine, and these take about a minute. */
-const RUNS = 300;
+/** For each bug. A count of runs gives the same result on every machine, and these take about a minute of processor time. */
+const RUNS = 900;
 const FOUND_MIN = 50;
 
 const dir = freshDir();
