@@ -52,7 +52,6 @@ const ROWS: readonly Row[] = [
     symptom: /^watch/,
     affected: ETCD_3_4_23,
     control: ETCD_3_5_16,
-    isMissed: true,
   },
   {
     name: "NATS 2.9.10",
