@@ -2,7 +2,8 @@
  * A slow disk for any program, also a static one or one in Go: strace attaches to its processes and holds each write or sync
  * of a data file before the kernel sees it. A write that is held when the node is killed never happens.
  *
- * strace takes exact file names and process numbers, so it is replaced whenever there are new ones.
+ * strace takes exact file names and process numbers, so it is replaced when there are new ones. That releases the calls that it
+ * holds, so it is avoided: new files come with snapshots and compactions, where crashes matter most.
  */
 
 import { spawn, spawnSync } from "node:child_process";
@@ -31,6 +32,8 @@ const HELD_CALL = /\w\(0x/g;
 
 /** How often new files and processes are looked for. */
 const REFRESH_MS = 100;
+/** How long new files wait for that while calls on the others are being held. */
+const NEW_FILES_MAX_MS = 1500;
 /** A command line has limited room. The names that were found last are kept. */
 const FILES_MAX = 4_000;
 /** After SIGTERM, strace may wait forever for a killed process with several threads. */
@@ -63,7 +66,7 @@ function explainFailure(printed: string): string {
 }
 
 /**
- * Delays the calls on files below `folder`, also those of later files and of processes that start later. Sockets, pipes and
+ * Delays all syncs, or the writes to files below `folder`, also of later files and of processes that start later. Sockets, pipes and
  * the standard output keep their speed. `processes`: those that run for the node now. `alias`: a second path under
  * which they may open a file, if they have mounts of their own.
  *
@@ -87,13 +90,27 @@ export function createSlowDisk(
       if (why !== null) throw new Error(why);
       const files = new DataFiles(realpathSync(folder));
       let tracer: Tracer | null = null;
+      let [heldAtMs, completeAtMs] = [-Infinity, 0];
+      const onHeld = (count: number): void => {
+        hits += count;
+        if (count > 0) heldAtMs = performance.now();
+      };
       const refresh = async (): Promise<void> => {
         const running = await processes();
-        const names = omitOutputs([...new Set(files.list().flatMap((path) => [path, alias(path)]))], running);
-        if (tracer?.covers(running, names) === true) return;
+        // Only files can be synced, so that needs no names.
+        const paths = failure.on === "fsync" ? [] : files.list();
+        const names = omitOutputs([...new Set(paths.flatMap((path) => [path, alias(path)]))], running);
+        const nowMs = performance.now();
+        if (tracer?.follows(running) === true) {
+          const isComplete = tracer.knows(names);
+          if (isComplete) completeAtMs = nowMs;
+          const isHolding = nowMs < heldAtMs + failure.delayMs + REFRESH_MS;
+          if (isComplete || (isHolding && nowMs < completeAtMs + NEW_FILES_MAX_MS)) return;
+        }
+        completeAtMs = nowMs;
         await tracer?.detach();
         tracer = null;
-        if (running.length > 0) tracer = await attach(running, names, failure, (count) => void (hits += count));
+        if (running.length > 0) tracer = await attach(running, names, failure, onHeld);
       };
       // A failure while the node starts or ends says nothing about the next attempt.
       const step = { afterMs: REFRESH_MS, act: () => refresh().catch(() => undefined) };
@@ -109,13 +126,14 @@ export function createSlowDisk(
 }
 
 interface Tracer {
-  /** Whether a new one would delay nothing more. */
-  covers(processes: readonly ProcessId[], names: readonly string[]): boolean;
+  /** Whether it has all threads of these processes. */
+  follows(processes: readonly ProcessId[]): boolean;
+  knows(names: readonly string[]): boolean;
   /** Calls that are held continue at once. Idempotent. */
   detach(): Promise<void>;
 }
 
-/** Null if the processes have ended meanwhile. */
+/** Without `names`, all calls are held. Null if the processes have ended meanwhile. */
 async function attach(
   processes: readonly ProcessId[],
   names: readonly string[],
@@ -158,12 +176,12 @@ async function attach(
   const known = new Set(names);
   return {
     // strace follows new threads and children by itself. It would let killed ones end only when their delay is over.
-    covers: (now, nowNames) =>
+    follows: (now) =>
       isRunning &&
       now.length > 0 &&
       !now.some(isKilled) &&
-      nowNames.every((name) => known.has(name)) &&
       listThreads(now).every((thread) => threads.has(thread) || !isUntraced(thread)),
+    knows: (now) => now.every((name) => known.has(name)),
     async detach() {
       if (!isRunning) return;
       // After SIGKILL, a signal that strace was just passing on would be lost.

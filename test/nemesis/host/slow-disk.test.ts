@@ -71,6 +71,22 @@ test.runIf(canRun)("syncs are held apart from writes, also in a child process", 
   await node.awaitHits(1);
 });
 
+test.runIf(canRun)("the first sync of a new file is held", async () => {
+  const node = createNode();
+  await node.disk.setDisk({ ...FOREVER, on: "fsync" });
+  node.send("echo a >snapshot; sync snapshot");
+  await node.awaitHits(1);
+});
+
+test.runIf(canRun)("a new file is found although a write to another one is being held", async () => {
+  const node = createNode();
+  await node.disk.setDisk(FOREVER);
+  node.send("echo a >>wal &");
+  await node.awaitHits(1);
+  node.send("while sleep 0.02; do echo a >>snapshot; done");
+  await node.awaitHits(2);
+});
+
 test.runIf(canRun)("a kill loses the write that is held, and the next process is slow too", async () => {
   const node = createNode();
   await node.disk.setDisk(FOREVER);
