@@ -2,7 +2,7 @@
 
 import { isArray, isObject } from "../base/json.js";
 import { countAtMost } from "../base/lists.js";
-import { formatCount } from "../base/text.js";
+import { formatCount, formatPercent } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { endOf, type History, type Operation } from "../history/operation.js";
@@ -11,6 +11,8 @@ import { completionOf, type Finding, reportFindings, unknownVerdict, unsupported
 import { findOverlaps } from "./overlaps.js";
 
 const CHECKER = "watch";
+/** Late subscriptions and compaction excuse gaps, but a stream that is mostly gaps has not been tested. */
+const RECEIVED_SHARE_MIN = 0.5;
 
 /**
  * Operations:
@@ -22,7 +24,8 @@ const CHECKER = "watch";
  *
  * The history is invalid exactly if there is no order of the writes that respects real time, of which every subscription
  * received an unbroken part that omits nothing written after it began. It is valid only if, in addition, every subscriber has
- * caught up at the end: a stream that just stops contradicts nothing.
+ * caught up at the end, they have received half of the changes, and not every attempt to resume ended in a new subscription: a
+ * stream that is silent contradicts nothing.
  */
 export function checkWatch({ operations }: History): Verdict<unknown> {
   const writes = new Map<string, Write>();
@@ -69,7 +72,19 @@ export function checkWatch({ operations }: History): Verdict<unknown> {
     const because = `${who} did not catch up: it lacks ${formatCount(owed.length, "acknowledged write")}, from ${owed[0]!.name} on`;
     return unknownVerdict(CHECKER, because, details);
   }
+  const received = subscriptions.reduce((sum, one) => sum + one.received.size, 0);
+  const share = Math.min(1, received / (subscribers.size * acknowledged.length));
   const gaps = renewed === 0 ? "" : `, apart from ${formatCount(renewed, "gap")} due to compaction`;
+  if (share < RECEIVED_SHARE_MIN) {
+    const why = renewed === 0 ? "they subscribed late" : `compaction left ${formatCount(renewed, "gap")}`;
+    return unknownVerdict(
+      CHECKER,
+      `the subscribers received only ${formatPercent(share)} of the changes: ${why}`,
+      details,
+    );
+  }
+  if (renewed > 0 && resumed === 0)
+    return unknownVerdict(CHECKER, "no stream was resumed: the history was compacted every time", details);
   const because = `${formatCount(subscribers.size, "subscriber")} received each change once and in order (${formatCount(acknowledged.length, "write")}, ${formatCount(resumed, "reconnect")})${gaps}`;
   return { status: "valid", checker: CHECKER, because, witness: [], details };
 }

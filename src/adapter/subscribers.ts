@@ -128,6 +128,8 @@ class Subscriber {
         for await (const { changes, token = null } of client.watch!(prefix, { after: stream.token, signal })) {
           if (stream.end !== null || signal.aborted) break;
           if (token === null) throw new Error("the client's watch returned a batch without a token");
+          if (changes.some(({ key }) => typeof key !== "string"))
+            throw new Error("the client's watch returned a change without a key (expected { key, value })");
           const own = changes.filter(({ key }) => key.startsWith(prefix));
           const batch = own.map(({ key, value }) => [key.slice(keyPrefix.length), requireJson(value)]);
           for (const change of batch) stream.changes.push(change);

@@ -21,15 +21,16 @@ async function run(client: () => DatabaseClient, options: Partial<Test<never>>, 
 
 type WatchBug = "resumes early" | "resumes late" | "reverses batches";
 
-/** `kept`: how many changes a subscriber can resume from. */
-function createWatchService(bug: WatchBug | null, kept = Number.POSITIVE_INFINITY): () => DatabaseClient {
+/** `isCompacted`: whether the n-th attempt to resume is refused. */
+function createWatchService(bug: WatchBug | null, isCompacted = (_: number) => false): () => DatabaseClient {
   const log: { key: string; value: Json }[] = [];
+  let attempts = 0;
   return () => ({
     write: async (key, value) => void log.push({ key, value }),
     async *watch(_, { after, signal }) {
       const shift = bug === "resumes early" ? -1 : bug === "resumes late" ? 1 : 0;
       let next = after === null ? log.length : Math.max(0, Number(after) + shift);
-      if (next < log.length - kept) throw new DefiniteError("compacted", "too old");
+      if (after !== null && isCompacted(attempts++)) throw new DefiniteError("compacted", "too old");
       while (!signal.aborted) {
         const changes = log.slice(next);
         next += changes.length;
@@ -44,7 +45,23 @@ const WATCH = { workload: "watch", rate: 1000, timeLimit: "2s" };
 
 test("watch: a correct service passes, with reconnects and with compaction", async () => {
   expect((await run(createWatchService(null), WATCH)).summary).toMatch(/^valid: 4 subscribers .* [1-9]\d* reconnect/);
-  expect((await run(createWatchService(null, 0), WATCH)).summary).toMatch(/^valid: .* due to compaction/);
+  const compacting = createWatchService(null, (n) => n === 0);
+  expect((await run(compacting, WATCH)).summary).toMatch(/^valid: .* due to compaction/);
+});
+
+test("watch: a service that never resumes a stream does not pass", async () => {
+  const forgetful = createWatchService(null, () => true);
+  expect((await run(forgetful, WATCH)).summary).toMatch(/^unknown: .*no stream was resumed/);
+});
+
+test("watch: a client that yields changes in another shape is told so", async () => {
+  const client = (): DatabaseClient => ({
+    write: async () => undefined,
+    async *watch() {
+      yield { changes: [["w1", 1]] as never, token: 1 };
+    },
+  });
+  expect((await run(client, WATCH)).summary).toMatch(/^unknown: .*expected \{ key, value \}/);
 });
 
 test.each([

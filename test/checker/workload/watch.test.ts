@@ -77,8 +77,18 @@ test("a subscriber that received nothing, or stopped receiving, is no pass", () 
 
 test("a new subscription after a compaction owes only later writes, and must receive one", () => {
   const renewed = [...START, watch(2.5, 0, "open", 1), watch(4.5, 0, "new")];
-  expect(judge(...renewed, watch(7, 0, "open", 3))).toMatch(/^valid: .*apart from 1 gap due to compaction$/);
+  expect(judge(...renewed, watch(7, 0, "resumed", 3))).toMatch(/^valid: .*apart from 1 gap due to compaction$/);
+  expect(judge(...renewed, watch(7, 0, "open", 3))).toMatch(/^unknown: no stream was resumed/);
   expect(judge(...START, watch(2.5, 0, "open", 1), watch(7, 0, "new"))).toMatch(/^unknown/);
+});
+
+test("streams that have only the last changes are no pass", () => {
+  const writes = [1, 2, 3, 4, 5].map((value) => write(2 * value, 2 * value + 1, value));
+  const end = [watch(9.5, 0, "new"), watch(12, 0, "resumed", 5)];
+  expect(judge(...writes, ...end)).toMatch(/^unknown: .*only 20.0.% of the changes: they subscribed late/);
+  expect(judge(...writes, watch(0, 0, "new"), watch(3.5, 0, "open", 1), ...end)).toMatch(
+    /^unknown: .*only 40.0.% of the changes: compaction left 1 gap/,
+  );
 });
 
 test("a history with repeated values or another format is not judged", () => {
