@@ -71,6 +71,10 @@ export const QUORUM_SETTINGS = {
 } as const satisfies OptionSpecs;
 
 const REPAIRS = { readRepair: [null, "off"], hintedHandoff: [null, "50"], antiEntropy: [null, "100"] };
+/** No drawn fault holds a message for as long. */
+const DELAY_MAX_MS = 5000;
+const DELAYING_FAULTS = ["partition", "pause", "delay", "bandwidth", "packet", "slow-close", "starve", "disk"];
+const CRASHING_FAULTS = ["kill", "crash-loop", "rolling", "damage", "remove"];
 
 export const QUORUM_MODE: Mode<QuorumConfig> = {
   flags: ["writeQuorum", "readQuorum"],
@@ -103,15 +107,18 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
   campaign: [
     REPAIRS,
     { ...REPAIRS, nodes: ["5"], replicas: ["3"] },
-    { ...REPAIRS, versioning: ["vector-clock"], tombstoneGc: [null, "20", "2000"] },
+    { ...REPAIRS, versioning: ["vector-clock"], tombstoneGc: [null, "150", String(DELAY_MAX_MS)] },
   ],
   repairsReplicas: ({ readRepair, antiEntropyMs, hintedHandoffMs }) =>
     readRepair || antiEntropyMs !== undefined || hintedHandoffMs !== undefined,
-  // A node that is killed before it has written a hint loses it.
-  tolerance: ({ readRepair, antiEntropyMs, hintedHandoffMs }) =>
-    readRepair || antiEntropyMs !== undefined || hintedHandoffMs === undefined
-      ? {}
-      : { withoutFaults: ["kill", "crash-loop", "rolling", "damage", "remove"] },
+  tolerance: ({ readRepair, antiEntropyMs, hintedHandoffMs, tombstoneGcMs = DELAY_MAX_MS }) => ({
+    withoutFaults: [
+      // A node that is killed before it has written a hint loses it.
+      ...(readRepair || antiEntropyMs !== undefined || hintedHandoffMs === undefined ? [] : CRASHING_FAULTS),
+      // A write that arrives after the tombstone of its key was collected brings the value back.
+      ...(tombstoneGcMs < DELAY_MAX_MS ? DELAYING_FAULTS : []),
+    ],
+  }),
   cas: "weak",
   leadership: () => "none",
   client: { tombstones: true },

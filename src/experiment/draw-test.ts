@@ -376,6 +376,10 @@ function drawTiming({ pace, failoverMs, kinds, test, limitMs }: TimingInput, pic
   const timeLimitMs =
     limitMs ?? clamp(pace === OUTAGE ? 1.35 * longest * unitMs : rounds * intervalMs, [runMs[0], runMaxMs]);
   const realRates = pace === CALM || pace === OUTAGE ? ["max"] : ["max", "max", "100", "300"];
+  const { protocol } = test;
+  const delayMs = ("replicationDelayMs" in protocol ? protocol.replicationDelayMs?.[1] : null) ?? 0;
+  // Without faults, an operation must have the time for its messages.
+  const timeoutMinMs = Math.max(timeoutMs[0], 2 * delayMs);
   const clients = pace === OUTAGE && test.simulated !== true ? [OUTAGE_CLIENTS] : [4, 10, 10, 16];
   return {
     timeLimit: formatMs(timeLimitMs),
@@ -385,7 +389,7 @@ function drawTiming({ pace, failoverMs, kinds, test, limitMs }: TimingInput, pic
         : pickOne(realRates, pick("rate")),
     // Each node has a client that writes and one that reads.
     concurrency: Math.max(2 * test.nodes.length, pickOne(clients, pick("concurrency"))),
-    timeout: formatMs(clamp(failoverMs * between([0.25, 3], "timeout"), timeoutMs)),
+    timeout: formatMs(clamp(failoverMs * between([0.25, 3], "timeout"), [timeoutMinMs, timeoutMs[1]])),
     faultLength: `${formatMs(shortest * unitMs)}..${formatMs(longest * unitMs)}`,
     nemesisInterval: formatMs(Math.max(20, intervalMs)),
   };

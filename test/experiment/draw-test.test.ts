@@ -182,3 +182,11 @@ test("a run in which faults left no time for operations is unknown, but the data
   const because = expect.stringContaining("before the final phase");
   expect(summarizeOutcome({ config, ...judged })).toMatchObject({ status: "unknown", because, stall: null });
 });
+
+test("no fault is drawn that holds a message until its tombstone is collected", () => {
+  const given = { simulate: "", mode: "quorum", versioning: "vector-clock" };
+  expect([...kindsOf(drawMany(REFERENCE_SOURCE, { ...given, tombstoneGc: "5000" }, 20))]).toContain("partition");
+  const kinds = [...kindsOf(drawMany(REFERENCE_SOURCE, { ...given, tombstoneGc: "150" }, 20))];
+  expect(kinds).toContain("kill");
+  for (const kind of ["partition", "pause", "delay"]) expect(kinds).not.toContain(kind);
+});
