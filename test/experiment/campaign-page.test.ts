@@ -91,7 +91,7 @@ test("a campaign names the faults without an effect, and does not pass if no par
     return formatCampaign(reportCampaign([{ ...shard, blocks: shard.blocks.map((one) => ({ ...one, exercised })) }]));
   };
   expect(judge({ kill: 3 })).toMatch(/^UNKNOWN[^]*t0: no partition had an effect/);
-  expect(judge({ kill: 3, partition: 1 })).toMatch(/^VALID[^]*no effect +2 partition, 1 delay/);
+  expect(judge({ kill: 3, partition: 1 })).toMatch(/^VALID[^]*no effect +another 2 partition, 1 delay/);
 });
 
 test.each([
