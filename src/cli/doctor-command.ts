@@ -5,17 +5,19 @@ import { checkEnvironment, type EnvironmentCheck } from "../doctor/check-environ
 import { invalidValue } from "../config/invalid-value.js";
 import type { Flags } from "../config/option.js";
 import { DATABASES } from "../database/catalogue.js";
+import { ProgramError } from "../definition/installed-program.js";
 import { checkHosts } from "../doctor/check-hosts.js";
 import { describeDatabase } from "../doctor/describe-database.js";
 import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";
 import { EXIT, UsageError } from "./exit.js";
 import { HOST_OPTIONS, type RunFlags } from "../config/flags.js";
 import { toKebabCase } from "../../checker/base/text.js";
+import { choosePrograms } from "../adapter/choose-programs.js";
 import { DefinitionError } from "../adapter/preflight.js";
 import { REFERENCE_DB } from "../config/external-test.js";
 import { RUN_OPTIONS } from "../config/run-options.js";
 import { describePreflight } from "../doctor/try-database.js";
-import { DATABASE_OPTIONS, findProjectDatabase, requireSource } from "../spec/database.js";
+import { DATABASE_OPTIONS, defineBuiltIn, findProjectDatabase, requireSource } from "../spec/database.js";
 import { startTrial } from "./start-trial.js";
 import { addOptions } from "./test-options.js";
 import { paint, readTerminalStyle } from "./verdict-text.js";
@@ -66,19 +68,25 @@ Exit codes: 0 kvtest run works, 254 something is missing or wrong, 255 kvtest fa
             ? []
             : [invalidValue("--db", db, `expected one of ${Object.keys(DATABASES).join(", ")}, or a file`)]),
           ...listGivenOptions(command)
-            .filter((name) => name in DEFINITION_OPTIONS)
+            .filter((name) => name in DEFINITION_OPTIONS && (name !== "dbBin" || db === null))
             .map((name) => `--${toKebabCase(name)} requires --db with the file of a definition`),
           ...(db === null || hosts === undefined ? [] : ["--db cannot be combined with --hosts"]),
           ...(flags.via === undefined || hosts !== undefined ? [] : [`--via "${flags.via}" requires --hosts`]),
         ];
         if (problems.length > 0) throw new UsageError("invalid options:", problems);
+        const { dbBin: bin } = command.opts<RunFlags>();
+        if (db !== null && bin !== undefined)
+          await choosePrograms({ ...defineBuiltIn(DATABASES[db]!), bin }).catch((error: unknown) => {
+            throw error instanceof ProgramError ? new UsageError("invalid options:", [error.message]) : error;
+          });
         const where = hosts === undefined ? "this machine" : "these hosts";
         const findings = hosts === undefined ? await checkEnvironment(db) : await checkHosts(hosts, flags.via);
+        const run = db === null ? "kvtest run" : `kvtest run --db ${db}`;
         const healthy = findings.every(({ kind, status }) => kind === "useful" || status === "ok");
         process.stdout.write(
           flags.json === true
             ? `${JSON.stringify({ format: 1, healthy, findings })}\n`
-            : `${db === null ? "" : `${await describeDatabases(db)}\n`}${inWords(findings, healthy, where)}`,
+            : `${db === null ? "" : `${await describeDatabases(db)}\n`}${inWords(findings, healthy, run, where)}`,
         );
         process.exitCode = healthy ? EXIT.valid : EXIT.usage;
       },
@@ -111,7 +119,7 @@ async function describeDatabases(only: string | null): Promise<string> {
   return (await Promise.all(chosen.map(([name, database]) => describeDatabase(name, database)))).join("\n");
 }
 
-function inWords(findings: readonly EnvironmentCheck[], healthy: boolean, where: string): string {
+function inWords(findings: readonly EnvironmentCheck[], healthy: boolean, run: string, where: string): string {
   const style = readTerminalStyle();
   const width = Math.max(...findings.map(({ name }) => name.length));
   const lines = findings.flatMap(({ name, kind, status, detail, impact, install }) => {
@@ -124,6 +132,6 @@ function inWords(findings: readonly EnvironmentCheck[], healthy: boolean, where:
       ...(install === null ? [] : [`${indent}${install}`]),
     ];
   });
-  const end = healthy ? `kvtest run works on ${where}.` : `kvtest run does not work on ${where} yet.`;
+  const end = healthy ? `${run} works on ${where}.` : `${run} does not work on ${where} yet.`;
   return `${lines.join("\n")}\n\n${end}\n`;
 }

@@ -172,3 +172,11 @@ test("--db-bin without any program is refused, also if the definition lists none
   const result = await execa(process.execPath, [program, "run", "--db", file, "--db-bin", bin], { reject: false });
   expect(result).toMatchObject({ exitCode: 254, stderr: expect.stringContaining("programs of mine, but it has none") });
 });
+
+test("doctor looks for a known database in --db-bin", async () => {
+  const bin = freshDir();
+  const run = () => execa(process.execPath, [program, "doctor", "--db", "etcd", "--db-bin", bin], { reject: false });
+  expect(await run()).toMatchObject({ exitCode: 254, stderr: expect.stringContaining("a directory with etcd") });
+  writeFileSync(join(bin, "etcd"), "#!/bin/sh\necho 9.8.7\n", { mode: 0o755 });
+  expect((await run()).stdout).toContain("etcd  9.8.7");
+});
