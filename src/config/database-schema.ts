@@ -146,7 +146,10 @@ const node = z.preprocess(
     container: container.exactOptional(),
   }),
 );
-const model = z.string().nullable().exactOptional();
+const model = z
+  .string({ error: "expected a model such as linearizable or serializable, or null" })
+  .nullable()
+  .exactOptional();
 export const databaseDefinition = z
   .strictObject({
     name: z.string().min(1),
