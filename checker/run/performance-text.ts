@@ -1,6 +1,7 @@
 /** The measurements in words, for the terminal, the report and limits. */
 
 import { formatDuration, formatList, formatNumber, formatPercent, formatRate } from "../base/text.js";
+import { lengthOf, sumLengths } from "./outages.js";
 import {
   type FaultFigures,
   type Figures,
@@ -63,7 +64,20 @@ function describeKind(details: PerformanceDetails, kind: OperationKind): string 
   const total = `for ${formatSeconds(unavailableMs)} of ${formatSeconds(durationMs)}\u00a0s`;
   const isPartial = 1 - unavailableMs / durationMs - availability >= PARTIAL_MIN;
   const partial = isPartial ? `, and longer for some clients (available ${share})` : "";
-  return `were unavailable ${total}${describeCauses(details.faults, figures, kind)}${partial}`;
+  const pieces = isStuttering(figures)
+    ? `, in ${figures.outages.length} outages of at most ${formatSeconds(figures.longestOutageMs ?? 0)}\u00a0s`
+    : "";
+  return `were unavailable ${total}${pieces}${describeCauses(details.faults, figures, kind)}${partial}`;
+}
+
+const SHORT_OUTAGE_MS = 1000;
+const SHORT_OUTAGES_MIN = 5;
+const SHORT_SHARE_MIN = 0.25;
+
+/** Whether much of the time without service is many short outages. Their sum alone would suggest a database that was down. */
+export function isStuttering({ outages, unavailableMs }: KindFigures): boolean {
+  const short = outages.filter((one) => lengthOf(one) < SHORT_OUTAGE_MS);
+  return short.length >= SHORT_OUTAGES_MIN && sumLengths(short) >= SHORT_SHARE_MIN * (unavailableMs ?? 0);
 }
 
 const formatSeconds = (ms: number): string => formatNumber(Number((ms / 1000).toFixed(ms < 100 ? 3 : 1)));

@@ -173,6 +173,15 @@ describe("an outage", () => {
     expect(writesOf([...steady(0, 50), ...waits], delay).availability).toBe(1);
   });
 
+  test("that is many short ones is called that", () => {
+    const waits = Array.from({ length: 9 }, (_, i) => [
+      w(100 + 500 * i, 590 + 500 * i, 1, { process: 0 }),
+      w(591 + 500 * i, 593 + 500 * i, 1, { process: 0 }),
+    ]);
+    const given = history([...steady(0, 100), ...waits.flat(), ...steady(4610, 5000)], partition(95, 4600));
+    expect(describeService(given)).toMatch(/unavailable for 4\.\d of 5 s, in 9 outages of at most 0\.5 s, during/);
+  });
+
   test("does not end with a compare-and-set that fails, and includes endless aborts", () => {
     const mismatches = steady(1003, 2003, { process: 1, f: "cas", type: "fail", error: "mismatch" });
     const around = [...steady(0, 1000), ...steady(2000, 3000)];
