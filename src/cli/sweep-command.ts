@@ -159,6 +159,7 @@ async function sweep(flags: Flags, args: readonly string[], version: string): Pr
 function formatResult(dir: string, report: SweepReport): string {
   const { title, sentences } = report.recommendation;
   const columns = Math.max(40, Math.min(100, readTerminalStyle().columns));
+  const open = report.settings.find(({ unknown }) => report.status === "unknown" && unknown !== null);
   const lines = [
     "",
     title,
@@ -166,6 +167,7 @@ function formatResult(dir: string, report: SweepReport): string {
     "",
     ...formatSweepTable(report),
     "",
+    ...(open === undefined ? [] : [...wrap(`A run with ${open.name} is unknown: ${open.unknown}`, columns), ""]),
     `  page    ${relativePath(join(dir, SWEEP_FILES.page))}`,
     `  data    ${relativePath(join(dir, SWEEP_FILES.summary))}`,
     ...(report.finished < report.planned

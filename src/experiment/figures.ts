@@ -5,6 +5,7 @@ import type { History } from "../../checker/history/operation.js";
 import { isEvidence, nameProperty, type RunVerdict } from "../../checker/judge.js";
 import type { KindFigures } from "../../checker/run/performance-details.js";
 import { measurePerformance } from "../../checker/run/performance.js";
+import { isStuttering } from "../../checker/run/performance-text.js";
 import type { TestConfig } from "../config/flags.js";
 import { truncate } from "../report/chart/format.js";
 import { latencySchema, readCheckerDetails } from "../report/findings.js";
@@ -28,6 +29,8 @@ const kindFigures = z.object({
   latencyInFaults: latency,
   /** During faults, if the run had any. */
   availability: measured,
+  /** See `isStuttering`. */
+  stutters: z.boolean().exactOptional(),
   datacenters: z.array(z.object({ name: z.string(), latency, availability: measured })),
 });
 
@@ -110,5 +113,6 @@ const selectFigures = (all: KindFigures): z.output<typeof kindFigures> => ({
   latency: (all.duringFaults === null ? all : all.outsideFaults)?.latency ?? null,
   latencyInFaults: all.duringFaults?.latency ?? null,
   availability: (all.duringFaults ?? all).availability,
+  stutters: isStuttering(all),
   datacenters: all.datacenters.map(({ name, latency: own, availability }) => ({ name, latency: own, availability })),
 });

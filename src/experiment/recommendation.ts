@@ -35,7 +35,14 @@ export function recommendSetting({ settings, faults, finished, planned }: SweepS
   const intact = working.filter((one) => count(one, "violated") + count(one, "not measured") === 0);
   const chosen = chooseBest(keepLeast(intact, (one) => count(one, "not seen")));
   const goal = describeGoal(settings[0]);
+  const stuttering = settings.filter(({ read, write }) => read.stutters || write.stutters);
+  const which = stuttering.length === settings.length ? "all settings" : formatList(stuttering.map(({ name }) => name));
   const notes = [
+    ...(stuttering.length === 0
+      ? []
+      : [
+          `With ${which}, much of the unavailable time is outages of less than a second, between which the database answered.`,
+        ]),
     ...(finished < planned ? [`Only ${finished} of ${planned} runs have a result.`] : []),
     ...(faults.length === 0
       ? [

@@ -32,6 +32,8 @@ export interface KindSummary {
   readonly latencyInFaults: MeanLatency | null;
   /** The share of the time in which a client was served, during faults if there were any. */
   readonly availability: number | null;
+  /** In some run, much of the rest was outages of less than a second. */
+  readonly stutters: boolean;
 }
 
 type ByKind<T> = { readonly [kind in OperationKind]: T };
@@ -49,6 +51,8 @@ export interface SettingSummary extends ByKind<KindSummary> {
   readonly properties: readonly Property[];
   /** Why a run is no evidence, each reason once. */
   readonly problems: readonly string[];
+  /** Why one of its runs is neither valid nor invalid; null: none is. */
+  readonly unknown: string | null;
   /** Whether all its runs have ended with successful reads and writes, and without a crash. */
   readonly works: boolean;
   /** For each choice of faults, if there are several. */
@@ -128,6 +132,7 @@ export function summarizeSweep(
       write,
       properties: properties[i]!,
       problems: [...new Set(own.flatMap(({ problem }) => problem?.because ?? []))],
+      unknown: own.filter(({ status }) => status === "unknown").map(explainUnknown)[0] ?? null,
       works:
         own.length >= planned &&
         write.ok > 0 &&
@@ -179,8 +184,14 @@ function summarizeKind(runs: readonly MeasuredRun[], kind: OperationKind): KindS
     latency: meanLatency(usual.map(({ latency }) => latency)),
     latencyInFaults: meanLatency(figuresOf(runs).map(({ latencyInFaults }) => latencyInFaults)),
     availability: meanOf(troubled.map(({ availability }) => availability)),
+    stutters: troubled.some(({ stutters }) => stutters === true),
   };
 }
+
+/** A run is also unknown if nothing is expected of it. */
+const explainUnknown = ({ problem, checks }: MeasuredRun): string =>
+  (problem ?? checks.find(({ isClaimed, status }) => isClaimed && status === "unknown"))?.because ??
+  "the database promises nothing with this setting and these faults; --expect says what must hold";
 
 function summarizeDatacenters(runs: readonly MeasuredRun[]): SettingSummary["datacenters"] {
   const places = (kind: OperationKind) => runs.flatMap((run) => run[kind]?.datacenters ?? []);

@@ -192,3 +192,27 @@ test("the advice mentions a violation of something that was not asked for", () =
   const { text } = sweep(QUORUM, [{ setting: quorums(2, 2), ms: 6, run: { checks: [...checks] } }]);
   expect(text).toContain("not part of the question: linearizable (in 1 of 1 run)");
 });
+
+test("a setting that promises nothing says why its run is unknown", () => {
+  const { status, settings } = sweep(QUORUM, [
+    { setting: quorums(1, 1), ms: 2, run: { status: "unknown" } },
+    { setting: quorums(2, 2), ms: 4 },
+  ]);
+  expect([status, ...settings.map(({ unknown }) => unknown)]).toEqual([
+    "unknown",
+    expect.stringContaining("--expect says what must hold"),
+    null,
+  ]);
+});
+
+test("an availability that is low because of many short outages is explained", () => {
+  const write = { ...kindOf(4, 0.01)!, stutters: true };
+  const rows = [
+    { setting: quorums(1, 1), ms: 2 },
+    { setting: quorums(2, 2), ms: 4 },
+  ];
+  expect(sweep(QUORUM, rows).text).not.toContain("less than a second");
+  expect(sweep(QUORUM, [rows[0]!, { ...rows[1]!, run: { write } }]).text).toContain(
+    "With R=2 W=2, much of the unavailable time is outages of less than a second",
+  );
+});
