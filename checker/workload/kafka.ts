@@ -82,13 +82,7 @@ export const checkKafka = (history: History): Verdict<KafkaDetails> => {
   if (first !== undefined) {
     const counts = Object.entries(details.counts).map(([kind, count]) => `${count} ${kind}`);
     const because = `${first.because} (${counts.join(", ")})`;
-    return {
-      status: "invalid",
-      checker,
-      because,
-      witness: collectWitness(errors.flatMap(({ proof }) => proof)),
-      details,
-    };
+    return { status: "invalid", checker, because, witness: collectWitness(first.proof), details };
   }
   if (details.read === 0) return unknownVerdict(checker, "no message was read", details);
   const because = `all readers saw the ${formatCount(details.read, "message")} of ${formatCount(logs.size, "log")} in the same order`;

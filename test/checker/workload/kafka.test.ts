@@ -57,6 +57,11 @@ test("each kind of error is detected", () => {
   expect(kinds(send(0, 1, 0), send(0, 2, 1), replay(1, [0, 1]))).toEqual(["lost"]);
 });
 
+test("the witness of many lost messages is one of them, and the replay without it", () => {
+  const sends = [send(0, 1, 0), send(0, 2, 1), send(0, 3, 2)];
+  expect(checkKafka(historyOf([...sends, replay(1)])).witness).toEqual([0, 1, 6, 7]);
+});
+
 const pollFromCommitted = (committed: number): Row => [
   3,
   "poll",
