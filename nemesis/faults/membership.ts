@@ -1,7 +1,7 @@
 /** Members that leave and rejoin, and new nodes that join for a while. The evidence are the members that the system reports. */
 
 import type { FaultDefinition } from "../fault-definition.js";
-import { type InjectionContext, unsupported } from "../inject/injection-context.js";
+import { type InjectionContext, nameChange, unsupported } from "../inject/injection-context.js";
 import { drawOneNode, placeInFreeTime } from "../schedule/placement.js";
 import { NEW_NODES, NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, NodeName, NodeSelector, System } from "../system.js";
@@ -50,7 +50,7 @@ async function changeMembers(
     return unsupported(`${resolved.nodes.join(", ")}: ${isMember ? "not a member" : "already a member"}`);
   const states = nodes.map((node) =>
     // "remove" and "add" have separate states. Null means "is a member" for "remove" and "is no member" for "add".
-    context.sharedFault<true>(`${change} of ${node}`, (value) =>
+    context.sharedFault<true>(nameChange(change, node), (value) =>
       (value === null) === isMember ? add(node) : remove(node),
     ),
   );

@@ -43,6 +43,9 @@ export type Unsupported = Extract<InjectionResult, { readonly kind: "unsupported
 
 export const unsupported = (why: string): Unsupported => ({ kind: "unsupported", why });
 
+/** The name of the shared state of a node that is removed or added. */
+export const nameChange = (change: "remove" | "add", node: NodeName): string => `${change} of ${node}`;
+
 /** Nodes that a fault can be applied to, and why the others were skipped. */
 export interface SelectedTargets {
   readonly targets: readonly Target[];
@@ -176,7 +179,8 @@ export class InjectionContext {
   async #isGone(target: Target): Promise<string | null> {
     const node = this.nodeFault(target);
     if (node.isRequested("killed") || node.isRequested("terminated")) return `${target.name} is down already`;
-    // Another fault may be restarting it.
+    // Another fault may be restarting it, or letting it leave or join.
+    await this.#sharedFaults.get(nameChange("remove", target.name))?.waitUntilIdle();
     await node.waitUntilIdle();
     return (await target.state?.()) === "gone" ? `${target.name} is gone already` : null;
   }

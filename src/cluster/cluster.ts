@@ -294,7 +294,11 @@ export class Cluster implements TestCluster {
       },
       add: async (name) => {
         const node = this.#nodeNamed(name);
-        await node.hardware.faults.wipe?.();
+        // After a change that failed half-way it may be a member, whose data must stay. Another fault may have started it.
+        if (!(await membership.members()).includes(name)) {
+          await node.kill();
+          await node.hardware.faults.wipe?.();
+        }
         await membership.add(name);
         await node.start();
         node.allowExit(REMOVED, 0);

@@ -7,6 +7,7 @@ import { afterEach, expect, test } from "vitest";
 import { listSupportedFaults } from "../../nemesis/inject/capabilities.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { createInjector } from "../../nemesis/inject/injector.js";
+import type { InjectionResult } from "../../nemesis/system.js";
 import { createDryRunSystem } from "../../src/spec/capabilities.js";
 import { Cluster } from "../../src/cluster/cluster.js";
 import { startReferenceCluster } from "../../src/reference/cluster.js";
@@ -109,7 +110,8 @@ test("a mode supports only the membership faults that it can execute", () => {
   expect(listAdminFaults(leaderConfig({ failover: "manual" }))).toEqual(["promote"]);
 });
 
-test("a node of an external database leaves, and joins the remaining members without data", async () => {
+/** Nodes that only listen. `onAdd` is called while one joins. */
+async function startExternal(onAdd: () => Promise<void> = async () => undefined) {
   const members = new Set(["n1", "n2", "n3"]);
   const starts: Pick<NodeSpec, "name" | "peers" | "isJoining">[] = [];
   const dir = mkdtempSync(join(tmpdir(), "kvtest-members-"));
@@ -126,12 +128,18 @@ test("a node of an external database leaves, and joins the remaining members wit
       remove: async ({ name }: { readonly name: string }) => void members.delete(name),
       add: async ({ name }: { readonly name: string }) => {
         expect(readdirSync(join(dir, "data", name))).toEqual([]);
+        await onAdd();
         members.add(name);
       },
     },
   };
   const cluster = await startExternalCluster({ nodes: [...members], database, cwd: dir, dir, seed: 1 });
   started.push({ cluster, dir });
+  return { cluster, dir, starts };
+}
+
+test("a node of an external database leaves, and joins the remaining members without data", async () => {
+  const { cluster, starts } = await startExternal();
   const removal = await inject(cluster, { f: "remove", who: ["n3"] });
   expect(await cluster.system.targets[2]?.state?.()).toBe("gone");
   await inject(cluster, { f: "wipe", who: ["n2"] });
@@ -139,4 +147,22 @@ test("a node of an external database leaves, and joins the remaining members wit
   await removal.undo();
   expect(await removal.evidence()).toEqual({ effective: true, evidence: "members were n1, n2, then n1, n2, n3" });
   expect(starts).toHaveLength(5);
+});
+
+test("a second attempt to add a node leaves the data of the member alone", async () => {
+  const { cluster, dir } = await startExternal();
+  await (await inject(cluster, { f: "remove", who: ["n3"] })).undo();
+  await cluster.system.add?.("n3");
+  expect(readdirSync(join(dir, "data", "n3"))).toEqual(["log"]);
+});
+
+test("a kill waits until its node has joined", async () => {
+  let kill: Promise<InjectionResult> | undefined;
+  const { cluster } = await startExternal(async () => void (kill = injector.inject({ f: "kill", who: ["n3"] })));
+  const injector: ReturnType<typeof createInjector> = createInjector(cluster.system);
+  const removal = await injector.inject({ f: "remove", who: ["n3"] });
+  if (removal.kind !== "done") throw new Error(removal.why);
+  await removal.undo();
+  expect(await kill).toMatchObject({ kind: "done" });
+  expect(await injector.revertAll()).toEqual([]);
 });
