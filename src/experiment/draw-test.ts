@@ -212,9 +212,13 @@ class Draft {
     const killsAll =
       !excluded.includes("kill-all") && !isOutage && (kinds.includes("kill") || kinds.includes("damage"));
     const targets = [null, null, leadershipOf(test.protocol) === "none" ? null : "leader", killsAll ? "all" : null];
+    // A slow disk matters when its node crashes meanwhile, so the kinds must not take turns.
+    const hasSlowCrashes = kinds.includes("disk") && kinds.includes("kill");
+    if (hasSlowCrashes) this.#add({ "faultParam kill.signals": "SIGKILL" });
     this.#choose({
       target: test.nodes.length === 1 || this.#has("partitions") ? [null] : targets,
-      schedule: kinds.length === 1 || isOutage ? [null] : [null, null, null, null, ...TIMINGS.slice(1)],
+      schedule:
+        kinds.length === 1 || isOutage || hasSlowCrashes ? [null] : [null, null, null, null, ...TIMINGS.slice(1)],
     });
     if (kinds.includes("partition") && this.#options["target"] !== "leader" && test.datacenters === undefined) {
       const shapes = DEFAULT_SHAPES.filter((shape) => NODES_MIN[shape] <= test.nodes.length);
@@ -253,7 +257,7 @@ class Draft {
       listPossibleFaults(code.database, { ...flags, custom }, test),
     );
     const promised = possible.filter(({ keepsClaims }) => keepsClaims || test.checkers !== undefined);
-    if (given === undefined) return drawSubset(promised, pace, this.#pick);
+    if (given === undefined) return drawSubset(promised, pace, test.nodes.length, this.#pick);
     if (given === "all") return promised;
     return given.split(",").map((kind) => possible.find((one) => one.kind === kind) ?? { kind, params: {} });
   }
@@ -327,17 +331,25 @@ const MAIN_KINDS: { readonly [kind: string]: number } = {
   disk: 0.45,
   damage: 0.35,
 };
+/** All that a single node can get wrong under faults is what it has on its disk after a crash. */
+const SINGLE_NODE_KINDS: typeof MAIN_KINDS = { ...MAIN_KINDS, pause: 0.15, disk: 0.75 };
 /** They take a node away for as long as they last. */
 const OUTAGES: readonly string[] = ["partition", "partition", "partition", "pause", "kill"];
 
-function drawSubset(possible: readonly PossibleFault[], pace: Pace, pick: LabelledDraw): readonly PossibleFault[] {
+function drawSubset(
+  possible: readonly PossibleFault[],
+  pace: Pace,
+  nodes: number,
+  pick: LabelledDraw,
+): readonly PossibleFault[] {
   const outages = OUTAGES.flatMap((name) => possible.filter(({ kind }) => kind === name));
   if (pace === OUTAGE && outages.length > 0) return [pickOne(outages, pick("outage"))];
   // A slow close needs a connection that is closed during the fault, which is rare.
   const likely = possible.filter(({ kind }) => kind !== "slow-close" || pace === FAILOVER);
   // About one of the others, however many there are.
   const othersRate = 1 / (1 + likely.filter(({ kind }) => !Object.hasOwn(MAIN_KINDS, kind)).length);
-  const isDrawn = (kind: string): boolean => pick(`kinds/${kind}`) < (MAIN_KINDS[kind] ?? othersRate);
+  const rates = nodes === 1 ? SINGLE_NODE_KINDS : MAIN_KINDS;
+  const isDrawn = (kind: string): boolean => pick(`kinds/${kind}`) < (rates[kind] ?? othersRate);
   // A slow disk matters when its node is killed.
   const needsKill = isDrawn("disk") && likely.some(({ kind }) => kind === "disk");
   const some = likely.filter(({ kind }) => isDrawn(kind) || (kind === "kill" && needsKill));

@@ -63,6 +63,16 @@ test("half of the tests of a stream keep one node away for long, while many clie
   }
 });
 
+test("a slow disk is drawn together with crashes that can overlap it", () => {
+  const tests = drawMany(REFERENCE_SOURCE, { simulate: "", mode: "raft", nodes: "1" }, 30);
+  const slow = tests.filter((one) => kindsOf([one]).has("disk"));
+  expect(slow.length).toBeGreaterThan(8);
+  for (const { setting } of slow) {
+    expect(setting["faultParam"]?.split(" ")).toContain("kill.signals=SIGKILL");
+    expect(setting["schedule"]).toBeUndefined();
+  }
+});
+
 test("deletes are drawn only for the reference store", () => {
   const hasDeletes = ({ setting }: DrawnTest): boolean => "deleteRate" in setting;
   expect(drawMany(defineStore({}), {}, 20).some(hasDeletes)).toBe(false);
