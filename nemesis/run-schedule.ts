@@ -7,7 +7,7 @@
  */
 
 import { setMaxListeners } from "node:events";
-import type { TimedFault } from "./fault.js";
+import { definitionOf, type TimedFault } from "./fault.js";
 import { Injector, type InjectorOptions } from "./inject/injector.js";
 import type { System, FaultDetails } from "./system.js";
 import { sleepUntil } from "./timeout.js";
@@ -61,10 +61,10 @@ export interface ScheduleResult {
   readonly broken: readonly string[];
 }
 
-/** @throws the error that `onEvent` threw, after everything is reverted */
 /**
  * Injects each fault at its time, and reverts it. Resolves when all are reverted; what could not be is in `broken`.
  *
+ * @throws the error that `onEvent` threw, after everything is reverted
  * @example
  * const fault = { f: "kill", who: ["n1"] } as const;
  * await runSchedule({ system: { targets }, schedule: [{ id: "f1", atMs: 0, forMs: 500, fault }] });
@@ -104,6 +104,23 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
     return written.signal.aborted;
   };
 
+  const removals = new Map(
+    schedule.filter(({ fault }) => fault.f === "remove").map((one) => [one, new AbortController()] as const),
+  );
+
+  /**
+   * A database may take seconds to change its members. Nodes that go down meanwhile could leave it without a majority for good,
+   * which the schedule did not ask for. Resolves with a removal that should have ended before `atMs`, and has not by `untilMs`.
+   */
+  const findOverdueRemoval = async (atMs: number, untilMs: number): Promise<string | null> => {
+    for (const [removal, { signal }] of removals) {
+      if (removal.atMs + removal.forMs > atMs || removal.atMs === atMs || signal.aborted) continue;
+      await sleepUntil(startMs + untilMs, AbortSignal.any([ended, signal]), time);
+      if (!signal.aborted) return removal.id;
+    }
+    return null;
+  };
+
   const run = async ({ id, atMs, forMs, after, withinMs, fault }: TimedFault): Promise<FaultOutcome> => {
     const f = fault.f === "custom" ? fault.name : fault.f;
     const notBegun = (evidence: string): FaultOutcome => ({ id, f, begun: false, effective: false, evidence });
@@ -119,6 +136,10 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
       return notBegun(why);
     };
     if (!(await sleepUntil(startMs + atMs, ended, time))) return notBegun("the run ended before the fault began");
+    if (removals.size > 0 && definitionOf(fault.f).halts === "down") {
+      const overdue = await findOverdueRemoval(atMs, atMs + forMs);
+      if (overdue !== null) return reject(`skipped: the change of members ${overdue} has not ended`);
+    }
     if (after !== undefined) {
       const { isReported, what, missed } = {
         election: { isReported: system.leader !== undefined, what: "its leader", missed: "the leader did not change" },
@@ -149,7 +170,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
     return { id, f, begun: true, ...evidence };
   };
 
-  const outcomes = await Promise.all(schedule.map(run));
+  const outcomes = await Promise.all(schedule.map((one) => run(one).finally(() => removals.get(one)?.abort())));
   const broken = (await injector.revertAll()).map(errorMessage);
   if (thrown.length > 0) throw thrown[0];
   return { outcomes, errors, broken };

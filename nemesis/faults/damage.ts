@@ -125,8 +125,10 @@ async function changeFiles(
 ): Promise<InjectionResult> {
   const selected = await context.selectTargets(who, (target) => explainMissing(target, "kill", "start", method));
   if ("why" in selected) return selected;
-  const { targets } = selected;
-  const value = { ...describeTargets(selected), ...record };
+  // Two faults may have waited for the same restart, and must not change its files at once.
+  const targets = selected.targets.filter((target) => !context.nodeFault(target).isRequested("killed"));
+  if (targets.length === 0) return unsupported("another fault has just killed its nodes");
+  const value = { ...describeTargets({ ...selected, targets }), ...record };
   begin(value);
   const reference = Symbol(method);
   const release = (): Promise<void> =>

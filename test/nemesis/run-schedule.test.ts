@@ -7,6 +7,7 @@ import { createInjector } from "../../nemesis/inject/injector.js";
 import type { System, Target } from "../../nemesis/system.js";
 import { readGroupState } from "../../nemesis/host/process-group.js";
 import { drawSchedule } from "../../nemesis/schedule/schedule.js";
+import { sleepUntil } from "../../nemesis/timeout.js";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
 import { createNoOpSystem } from "./no-op-system.js";
 import { VirtualTime } from "./virtual-time.js";
@@ -422,4 +423,32 @@ test("a kill with a limited wait ends on time, and says whether it followed a wr
   const waiting = { after: "write", withinMs: 500 } as const;
   expect(await traceKill(waiting, [300])).toEqual(["300 begin after a write", "300 SIGKILL", "1100 start", "1100 end"]);
   expect(await traceKill(waiting, [700])).toEqual(["600 begin", "600 SIGKILL", "1100 start", "1100 end"]);
+});
+
+test("no node goes down during a change of members that takes longer than planned", async () => {
+  const time = new VirtualTime();
+  const remove = async (): Promise<void> => void (await sleepUntil(1_000, new AbortController().signal, time));
+  const events: string[] = [];
+  const running = runSchedule({
+    schedule: createSchedule(
+      [0, 100, { f: "remove", who: ["n1"] }],
+      [200, 100, { f: "remove", who: ["n2"] }],
+      [400, 100, { f: "pause", who: ["n2"] }],
+      [900, 300, { f: "kill", who: ["n2"] }],
+    ),
+    system: { ...createInstantSystem(), remove, add: async () => undefined },
+    injector: { time },
+    onEvent: ({ id, phase }) => phase === "begin" && events.push(`${id} ${time.nowMs()}`),
+  });
+  const { outcomes } = await time.advanceUntil(running);
+  expect(outcomes[1]).toMatchObject({ begun: false, evidence: "skipped: the change of members f1 has not ended" });
+  expect(events).toEqual(["f2 300", "f3 400", "f1 1000", "f4 1000"]);
+});
+
+test("two faults that are due at once do not both change the files of a node", async () => {
+  const system = createInstantSystem();
+  let wipes = 0;
+  const injector = createInjector({ ...system, targets: [{ ...system.targets[0]!, wipe: async () => ++wipes }] });
+  await Promise.all([1, 2].map(() => injector.inject({ f: "wipe", who: ["n1"] })));
+  expect(wipes).toBe(1);
 });
