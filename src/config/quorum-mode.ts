@@ -107,7 +107,15 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
   campaign: [
     REPAIRS,
     { ...REPAIRS, nodes: ["5"], replicas: ["3"] },
-    { ...REPAIRS, versioning: ["vector-clock"], tombstoneGc: [null, "150", String(DELAY_MAX_MS)] },
+    { ...REPAIRS, versioning: ["vector-clock"] },
+    // Tombstones must outlast the timeout, after which a coordinator still makes a hint of a write.
+    {
+      ...REPAIRS,
+      versioning: ["vector-clock"],
+      quorumTimeout: ["120"],
+      tombstoneGc: ["250", String(DELAY_MAX_MS)],
+      deleteRate: ["0.3"],
+    },
   ],
   repairsReplicas: ({ readRepair, antiEntropyMs, hintedHandoffMs }) =>
     readRepair || antiEntropyMs !== undefined || hintedHandoffMs !== undefined,
