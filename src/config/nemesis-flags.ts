@@ -2,7 +2,7 @@
 
 import { FAULT_PARAMS, type FaultKind } from "../../nemesis/fault.js";
 import { describeLimits, type FaultParams, isWithin, type Limits } from "../../nemesis/schedule/field.js";
-import { DEFAULT_SHAPES, PARTITION_SHAPES, type PartitionShape } from "../../nemesis/schedule/grudge.js";
+import { DEFAULT_SHAPES, NODES_MIN, PARTITION_SHAPES, type PartitionShape } from "../../nemesis/schedule/grudge.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
 import { TIMINGS, TARGETS, TRIGGERS } from "../../nemesis/schedule/schedule-options.js";
 import type { NemesisConfig, RunConfig } from "./config.js";
@@ -44,7 +44,7 @@ export const NEMESIS_OPTIONS = {
   partitions: {
     type: someOf(PARTITION_SHAPES),
     placeholder: "<shapes>",
-    help: `${PARTITION_SHAPES.join(",")} (default: the first ${DEFAULT_SHAPES.length} of these)`,
+    help: `${PARTITION_SHAPES.join(",")} (default: the first ${DEFAULT_SHAPES.length} of these, if there are enough nodes)`,
   },
   target: {
     type: choice(TARGETS),
@@ -98,8 +98,9 @@ export function readNemesisFlags(
   const faults = [
     ...new Set(words.map((word) => (own.includes(word) ? "custom" : (FAULT_ALIASES.get(word) ?? word)))),
   ] as readonly FaultKind[];
+  const usual = DEFAULT_SHAPES.filter((shape) => NODES_MIN[shape] <= Math.max(2, nodes));
   const partitions: readonly PartitionShape[] =
-    read("partitions") ?? (datacenters === undefined ? DEFAULT_SHAPES : ["datacenter"]);
+    read("partitions") ?? (datacenters === undefined ? usual : ["datacenter"]);
   for (const name of ["partitions", "between"] as const)
     if (flags[name] !== undefined && !text.includes("partition"))
       problems.push(`--${name} ${flags[name]} requires --nemesis partition`);
