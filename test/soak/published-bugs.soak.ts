@@ -99,7 +99,8 @@ const ROWS: readonly Row[] = [
 ];
 
 const BUDGET_MS = 600_000;
-const FIRST_SEEDS = [1, 1001, 2001];
+/** Not a thousand apart: those draw almost the same sequence of workloads. */
+const FIRST_SEEDS = [1, 4242, 77_777];
 
 /**
  * Runs a campaign until it shows the symptom. A version can have several bugs, so after another finding it continues with the
