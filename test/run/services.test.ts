@@ -22,7 +22,7 @@ async function run(client: () => DatabaseClient, options: Partial<Test<never>>, 
 type WatchBug = "resumes early" | "resumes late" | "reverses batches";
 
 /** `isCompacted`: whether the n-th attempt to resume is refused. */
-function createWatchService(bug: WatchBug | null, isCompacted = (_: number) => false): () => DatabaseClient {
+function createWatchService(bug: WatchBug | null, isCompacted?: (n: number) => boolean): () => DatabaseClient {
   const log: { key: string; value: Json }[] = [];
   let attempts = 0;
   return () => ({
@@ -30,7 +30,7 @@ function createWatchService(bug: WatchBug | null, isCompacted = (_: number) => f
     async *watch(_, { after, signal }) {
       const shift = bug === "resumes early" ? -1 : bug === "resumes late" ? 1 : 0;
       let next = after === null ? log.length : Math.max(0, Number(after) + shift);
-      if (after !== null && isCompacted(attempts++)) throw new DefiniteError("compacted", "too old");
+      if (after !== null && isCompacted?.(attempts++) === true) throw new DefiniteError("compacted", "too old");
       while (!signal.aborted) {
         const changes = log.slice(next);
         next += changes.length;
