@@ -55,7 +55,7 @@ export function listPossibleFaults(database: Database, flags: RunFlags, calm: Te
   const system = createSystem(calm);
   const supported: ReturnType<typeof listSupportedParams> = {
     ...listSupportedParams(system),
-    // Not among those, which are also defaults: a partition only drops messages unless it is told otherwise.
+    // Listed separately, because the supported parameters are also the defaults, and the default mode is drop.
     "partition.modes": system.network?.cutModes ?? ["drop"],
   };
   const kinds = listSupportedFaults(system).filter(

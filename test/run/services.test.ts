@@ -54,7 +54,7 @@ test("watch: a service that never resumes a stream does not pass", async () => {
   expect((await run(forgetful, WATCH)).summary).toMatch(/^unknown: .*no stream was resumed/);
 });
 
-test("watch: a client that yields changes in another shape is told so", async () => {
+test("watch: a client that yields changes in another shape gets an error that names the right one", async () => {
   const client = (): DatabaseClient => ({
     write: async () => undefined,
     async *watch() {
