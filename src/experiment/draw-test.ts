@@ -9,7 +9,6 @@
 import { toKebabCase } from "../../checker/base/text.js";
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import { createDraw, type LabelledDraw, pickOne } from "../../nemesis/schedule/draw.js";
-import { DEFAULT_SHAPES, NODES_MIN } from "../../nemesis/schedule/grudge.js";
 import { TIMINGS } from "../../nemesis/schedule/schedule-options.js";
 import type { TestConfig } from "../config/config.js";
 import type { ParseResult, RunFlags } from "../config/flags.js";
@@ -221,9 +220,8 @@ class Draft {
         kinds.length === 1 || isOutage || hasSlowCrashes ? [null] : [null, null, null, null, ...TIMINGS.slice(1)],
     });
     if (kinds.includes("partition") && this.#options["target"] !== "leader" && test.datacenters === undefined) {
-      const shapes = DEFAULT_SHAPES.filter((shape) => NODES_MIN[shape] <= test.nodes.length);
-      if (shapes.length > 0)
-        this.#add({ partitions: isOutage ? "one" : drawSome(shapes, 0.3, this.#pick, "shapes").join(",") });
+      const shapes = isOutage ? ["one"] : drawSome(test.nemesis.partitions, 0.3, this.#pick, "shapes");
+      this.#add({ partitions: shapes.join(",") });
     }
     this.#drawParams(faults, failoverMs, !isOutage && this.#pick("flaps") < 0.2);
   }
@@ -318,9 +316,9 @@ const FAILOVER: Pace = { weight: 4, length: [0.3, 3], calm: [0.7, 2], needsPeers
 /** One node is away while the others write as much as they can, so that it falls far behind. */
 const OUTAGE: Pace = { weight: 2, streamWeight: 9, length: [8, 14], calm: [2, 3], needsPeers: true };
 const PACES = [BRIEF, CALM, FAILOVER, OUTAGE];
-/** Their readers need every change. A node that catches up from a snapshot gets only the result, which is enough for the others. */
+/** Workloads whose readers need every change. A node that catches up from a snapshot gets only the final state. */
 const STREAMS: readonly string[] = ["watch", "log"];
-/** Each waits for its write to be durable, so only many together fill the log of a real database. */
+/** A client waits until its write is durable, so it takes many to outgrow the log that a real database keeps. */
 const OUTAGE_CLIENTS = 32;
 
 /** The share of the runs that have a kind. Most published bugs need one of these. */
@@ -331,7 +329,7 @@ const MAIN_KINDS: { readonly [kind: string]: number } = {
   disk: 0.45,
   damage: 0.35,
 };
-/** All that a single node can get wrong under faults is what it has on its disk after a crash. */
+/** A single node has no replication to test, so most of its runs test recovery from a crash. */
 const SINGLE_NODE_KINDS: typeof MAIN_KINDS = { ...MAIN_KINDS, pause: 0.15, disk: 0.75 };
 /** They take a node away for as long as they last. */
 const OUTAGES: readonly string[] = ["partition", "partition", "partition", "pause", "kill"];
