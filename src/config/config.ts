@@ -98,6 +98,8 @@ export interface RunConfig {
   readonly workload: WorkloadConfig;
   readonly concurrency: number;
   readonly timeLimitMs: number;
+  /** The clients stop early when this many operations have succeeded. Absent: at the time limit. */
+  readonly operations?: number;
   /** Operations per second of all clients together; null: each client sends its next operation after the previous reply. 0: none. */
   readonly rate: number | null;
   /** How long a client waits for a reply. */

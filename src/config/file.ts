@@ -225,6 +225,7 @@ const runConfig = z
     workload,
     concurrency: z.int().min(1).max(10_000),
     timeLimitMs: z.number().positive().max(DAY_MS),
+    operations: z.int().positive().exactOptional(),
     rate: z.number().nonnegative().max(1e6).nullable(),
     timeoutMs: z.number().positive().max(600_000),
     nemesis: z.strictObject({

@@ -73,6 +73,10 @@ export const TEST_OPTIONS = {
     help: "how long clients run",
     group: "Test:",
   },
+  operations: {
+    type: integer({ min: 1, max: 1e9 }),
+    help: "end before the time limit, as soon as this many operations have succeeded",
+  },
   concurrency: {
     type: integer({ min: 1, max: 10_000 }),
     alias: "clients",
@@ -189,6 +193,7 @@ export function parseRunFlags(given: RunFlags, freshSeed: number): ParseResult<R
     workload,
     concurrency: read("concurrency"),
     timeLimitMs,
+    ...(flags.operations !== undefined && { operations: read("operations") }),
     rate: read("rate"),
     timeoutMs: flags.timeout === undefined ? scaleTimeout(read("timeout"), timeoutFactor) : read("timeout"),
     nemesis: readNemesisFlags(flags, timeLimitMs, { ...cluster, custom: flags.custom?.faults }, problems),

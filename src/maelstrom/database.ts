@@ -131,6 +131,7 @@ const SETTINGS = [
 const GENERAL_OPTIONS = [
   "nodes",
   "timeLimit",
+  "operations",
   "concurrency",
   "rate",
   "timeout",
@@ -156,7 +157,7 @@ function planTest({ file }: Program, flags: RunFlags, freshSeed: number): ParseR
   });
   const common = parseRunFlags({ nodes: "3", rate: "50", ...general, expect }, freshSeed);
   if (!common.ok) return { ok: false, problems: [...problems, ...common.problems] };
-  const { nodes, concurrency, seed, timeLimitMs, rate, timeoutMs, nemesis, claims, limits } = common.value;
+  const { nodes, concurrency, seed, timeLimitMs, operations, rate, timeoutMs, nemesis, claims, limits } = common.value;
   if (expect !== undefined && claims.length > 0)
     problems.push(`--expect ${expect}: the workload decides what Maelstrom nodes must provide (expected only limits)`);
   const own = parseMaelstromFlags(
@@ -172,6 +173,7 @@ function planTest({ file }: Program, flags: RunFlags, freshSeed: number): ParseR
   if (!own.ok || problems.length > 0) return { ok: false, problems: [...problems, ...(own.ok ? [] : own.problems)] };
   const given = {
     timeLimitMs,
+    ...(operations && { operations }),
     rate,
     nemesis,
     ...(flags.timeout !== undefined && { timeoutMs }),

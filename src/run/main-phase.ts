@@ -12,7 +12,7 @@ import { Pacer, type PacerOptions } from "./pacer.js";
 import { wrapStep } from "../workload/step.js";
 
 export interface MainPhaseContext {
-  readonly config: Pick<RunConfig, "rate" | "timeLimitMs" | "concurrency" | "seed">;
+  readonly config: Pick<RunConfig, "rate" | "timeLimitMs" | "operations" | "concurrency" | "seed">;
   readonly schedule: FaultSchedule;
   readonly cluster: { readonly system: System; readonly time: Time };
   readonly journal: UndoJournal;
@@ -38,6 +38,10 @@ export async function runMainPhase(
   const pacer =
     rate === null || rate === 0 ? null : new Pacer(followed, { ...pacing, rate, clients, seed, timeLimitMs, onUnsent });
   const endSchedule = new AbortController();
+  const enough = new AbortController();
+  let missing = config.operations;
+  if (missing !== undefined) history.listen(({ type }) => type === "ok" && --missing! === 0 && enough.abort());
+  const endEarly = AbortSignal.any([signal, endMainPhase, enough.signal]);
   const injection = runSchedule({
     schedule: schedule.faults,
     system: cluster.system,
@@ -59,10 +63,10 @@ export async function runMainPhase(
       generator: timeLimit(timeLimitMs * 1e6, pacer ?? followed),
       threads,
       history,
-      signal: AbortSignal.any([signal, endMainPhase]),
+      signal: endEarly,
       time: cluster.time,
     });
-    pacer?.finish(!signal.aborted && !endMainPhase.aborted);
+    pacer?.finish(!endEarly.aborted);
   } finally {
     endSchedule.abort();
     // Resolves when all faults have been undone.
