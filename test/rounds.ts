@@ -1,7 +1,7 @@
 /** How many random cases a test generates, and from which seed. */
 
-/** Share of the rounds of randomised tests to run: all in CI and in soak runs, otherwise a twentieth, for a quick answer. */
-const share = Number(process.env["ROUNDS"] ?? (process.env["CI"] === undefined ? 0.05 : 1));
+/** Share of the rounds of randomised tests to run. System tests and soak runs set it to 1. */
+const share = Number(process.env["ROUNDS"] ?? 0.05);
 
 export const isSoakRun = process.env["SOAK"] !== undefined;
 

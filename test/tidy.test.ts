@@ -1,10 +1,9 @@
-import { execFileSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { clocks, draws, prints } from "./tidy/effects.js";
-import { focus } from "./tidy/focus.js";
+import { focus, unconditional } from "./tidy/focus.js";
 import { imports, packages } from "./tidy/imports.js";
 import { names } from "./tidy/names.js";
 import { places } from "./tidy/places.js";
@@ -24,14 +23,17 @@ const everyPackage = [...Object.keys(manifest.dependencies), ...Object.keys(mani
 const TEXT_FILES = /\.(ts|mts|mjs|js|json|md|yml|yaml|txt|css|html|sh)$|(^|\/)\.?[\w-]+$/;
 const DATA = /^(test\/corpus|runs)\/|^package-lock\.json$/;
 
-/** Tracked files, and untracked ones that are not ignored. */
-function repository(): readonly Source[] {
-  const listed = execFileSync("git", ["ls-files", "-z", "--cached", "--others", "--exclude-standard"], { cwd: root });
-  return String(listed)
-    .split("\0")
-    .filter((path) => path !== "" && TEXT_FILES.test(path) && !DATA.test(path) && existsSync(join(root, path)))
-    .map((path) => ({ path, text: readFileSync(join(root, path), "utf8") }));
-}
+/** What .gitignore names in full, and Git's own folder. */
+const IGNORED = [".git", ...readFileSync(join(root, ".gitignore"), "utf8").split(/\/?\n/)];
+
+/** Does not ask Git, so that it also works in an unpacked archive. */
+const repository = (folder = ""): readonly Source[] =>
+  readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = folder + entry.name;
+    if (IGNORED.includes(entry.name) || DATA.test(path)) return [];
+    if (entry.isDirectory()) return repository(`${path}/`);
+    return entry.isFile() && TEXT_FILES.test(path) ? [{ path, text: readFileSync(join(root, path), "utf8") }] : [];
+  });
 
 const rules: { readonly [name: string]: Rule } = {
   "imports point to lower levels only": imports,
@@ -41,6 +43,7 @@ const rules: { readonly [name: string]: Rule } = {
   "pure code has no clock and no randomness": clocks,
   "random numbers come from the seed": draws,
   "skipped tests have a reason": focus,
+  "npm test skips nothing": unconditional,
   "no file contains paths or addresses of a machine": places,
   "no outdated name is used": words,
   "links are not broken": links((path) => existsSync(join(root, path))),
@@ -206,10 +209,12 @@ describe("the rules", () => {
 
   test("reject skipped tests without a reason", () => {
     for (const name of ["test.only", "describe.only", "it.only", "test.concurrent.only", "test.skip", "test.todo"]) {
-      expect(violations("test/x.test.ts", call(name))).toHaveLength(1);
+      expect(violations("test/x.system.ts", call(name))).toHaveLength(1);
     }
-    expect(violations("test/x.test.ts", `// needs a second machine\n${call("test.skip")}`)).toEqual([]);
-    expect(violations("test/x.test.ts", call("test.skipIf(true)"))).toEqual([]);
+    expect(violations("test/x.system.ts", `// needs a second machine\n${call("test.skip")}`)).toEqual([]);
+    expect(violations("test/x.system.ts", call("test.skipIf(true)"))).toEqual([]);
+    for (const name of ["test.skipIf(true)", "describe.runIf(false)"])
+      expect(violations("test/x.test.ts", call(name))).toEqual([expect.stringContaining("*.system.ts")]);
     expect(violations("test/x.test.ts", `fc.only(); array.skip();`)).toEqual([]);
   });
 

@@ -1,9 +1,9 @@
-import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { readShard } from "../../src/experiment/campaign-shard.js";
 import type { CampaignReport } from "../../src/experiment/campaign-report.js";
-import { freshDir, kvtest, listProcesses, until, kvtestHere } from "./kvtest.js";
+import { freshDir, kvtest, kvtestHere } from "./kvtest.js";
 
 let dir: string;
 beforeEach(() => {
@@ -24,55 +24,12 @@ const TESTS = [
   "--rate",
   "200",
 ];
-const WEAK = ["--mode", "leader", "--write-quorum", "0", "--read-from", "any", "--workload", "register"];
 
 const campaign = (...args: readonly string[]) => kvtest(["campaign", ...args], dir);
 const merge = async (...args: readonly string[]) => {
   const { exitCode, stdout } = await kvtestHere(["campaign", "--merge", ...args, "--json"], dir);
   return { exitCode, report: JSON.parse(stdout) as CampaignReport };
 };
-
-test("a killed shard continues from its file, and the merged campaign contains every seed once", async () => {
-  const shard = (k: number) => ["--shard", `${k}/2`, "--out", "results", "--runs", "30", ...TESTS, ...WEAK];
-  const file = join(dir, "results/results-1-of-2.jsonl");
-  const killed = campaign(...shard(1));
-  const lines = (): number => (existsSync(file) ? readFileSync(file, "utf8").split("\n").length - 1 : 0);
-  await until("a block is finished", lines, (found) => found >= 3);
-  killed.kill("SIGKILL");
-  await killed;
-  await until(
-    "no process is left",
-    () => listProcesses("results/results-1-of-2"),
-    (left) => left.length === 0,
-  );
-  const half = await merge("results");
-  expect(half.exitCode).toBe(1);
-  expect(half.report.problems).toContainEqual(expect.stringMatching(/^shard 2 of 2.* did not report$/));
-
-  // As if it had been killed in the middle of a line.
-  appendFileSync(file, '{"kind":"blo');
-  for (const k of [1, 2]) expect((await campaign(...shard(k))).exitCode).toBe(1);
-  const { exitCode, report } = await merge("results", "--html", "campaign.html");
-  expect(exitCode).toBe(1);
-  expect(report.problems).toEqual([]);
-  expect(report.tests).toMatchObject([{ runs: 30, failed: 0, exercised: { workloads: { register: 30 } } }]);
-  const stale = report.tests[0]?.violations.find(({ title }) => title === "not linearizable: stale read");
-  expect(stale?.repeated).toMatchObject({ runs: 10, seed: stale?.failures[0]?.seed });
-  expect(stale?.repeated?.recurred).toBeGreaterThan(5);
-  const page = readFileSync(join(dir, "campaign.html"), "utf8");
-  expect(page).toContain("Violations found");
-  expect(page).not.toMatch(/<script|src="http|href="http/);
-
-  // The command on the page shows the violation, and the known failures are found again.
-  const { command = "" } = stale?.failures[0] ?? {};
-  expect(page).toContain(command);
-  expect((await kvtestHere([...command.split(" ").slice(2), "--out", "runs"], dir)).exitCode).toBe(1);
-  const again = await campaign("--known", "failures.jsonl", "--runs", "1", "--json", ...TESTS, ...WEAK);
-  const { known } = JSON.parse(again.stdout) as CampaignReport;
-  expect(new Set(known.map(({ status }) => status))).toEqual(new Set(["invalid"]));
-  const other = await kvtestHere(["campaign", "--known", "failures.jsonl", ...TESTS, "--mode", "raft,abd"], dir);
-  expect([other.exitCode, other.stderr]).toEqual([254, expect.stringContaining("this campaign has no test")]);
-});
 
 test("a planted bug is found without further options, and --fail-fast stops there", async () => {
   const options = ["--simulate", "--bug", "abd-majority-off-by-one", "--jobs", "1", "--runs", "500"];
@@ -82,15 +39,6 @@ test("a planted bug is found without further options, and --fail-fast stops ther
   expect(tests).toMatchObject([{ invalid: 1 }]);
   expect(tests[0]?.violations[0]).toMatchObject({ repeated: null });
   expect(tests[0]?.violations[0]?.foundAfterMs).toBeGreaterThan(0);
-});
-
-test("a database that does not start ends the campaign early, and never passes", async () => {
-  const definition =
-    "name: dead\nnetwork: direct\nrun: { nodes: '1' }\nstart: { command: 'false', args: ['{port}'] }\n";
-  writeFileSync(join(dir, "dead.yaml"), `${definition}http: { read: { path: '/{key}' }, write: { path: '/{key}' } }\n`);
-  const { exitCode, stdout } = await campaign("--db", "dead.yaml", "--jobs", "1", "--allow-unknown", "100");
-  expect(exitCode).toBe(2);
-  expect(stdout).toMatch(/No run proved anything for dead[^]*failed: .*dead cannot be tested/);
 });
 
 test("duplicate shards and shards of different campaigns are reported when merged", async () => {

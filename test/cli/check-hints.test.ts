@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { kvtest, repoRoot } from "./kvtest.js";
+import { kvtestHere, repoRoot } from "./kvtest.js";
 
 /** Checks lines of Jepsen's history.txt. */
 async function check(lines: readonly string[], ...flags: readonly string[]): Promise<string> {
@@ -12,7 +12,7 @@ async function check(lines: readonly string[], ...flags: readonly string[]): Pro
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const file = join(dir, "history.txt");
   writeFileSync(file, lines.join("\n"));
-  return (await kvtest(["check", file, ...flags], repoRoot)).stdout;
+  return (await kvtestHere(["check", file, ...flags], repoRoot)).stdout;
 }
 
 const call = (f: string, value: string, result = value): string => `0 :invoke :${f} ${value}\n0 :ok :${f} ${result}`;

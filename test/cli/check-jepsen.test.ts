@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { checkHistory } from "../../checker/check-history.js";
 import { writeHistory } from "../../checker/history/convert.js";
-import { kvtest, repoRoot } from "./kvtest.js";
+import { kvtestHere, repoRoot } from "./kvtest.js";
 
 /** Operations that follow each other: `0 read nil -> 1`. `read!` is a final read. */
 const edn = (...operations: readonly string[]): string =>
@@ -92,7 +92,7 @@ function createStore(name: string, files: { readonly [name: string]: string }): 
 }
 
 const check = async (...args: readonly string[]): Promise<string> => {
-  const { stdout, stderr } = await kvtest(["check", ...args], repoRoot);
+  const { stdout, stderr } = await kvtestHere(["check", ...args], repoRoot);
   return stdout + stderr;
 };
 

@@ -1,121 +1,8 @@
-import { existsSync, readdirSync, readFileSync, writeFileSync, copyFileSync } from "node:fs";
-import { spawnSync } from "node:child_process";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import {
-  type CommandResult,
-  repeatUntil,
-  freshDir,
-  isInvalid,
-  kvtest,
-  listProcesses,
-  program,
-  repoRoot,
-  until,
-  kvtestHere,
-} from "./kvtest.js";
-import { execa } from "execa";
-
-const hasPython = spawnSync("python3", ["--version"]).status === 0;
-if (!hasPython) process.stderr.write("python3 is not installed: skipping the tests of an HTTP store\n");
-
-const http = `http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" }, cas: { path: "/kv/{key}" }, dump: { path: /dump }, greet: /health }`;
-const database = (more: string) => `
-  name: notes
-  start:
-    command: python3
-    args: [store.py, ${more} --name, "{name}", --port, "{port}", --data, "{data}", --peers, "{peers}"]
-  ready: { http: /health }
-  ${http}
-`;
-const suite = (more: string, tests: string) => `database:${database(more)}
-run: { nodes: 3, time-limit: 2s, rate: 150 }
-tests:
-${tests}
-`;
-
-function project(text: string): string {
-  const dir = freshDir();
-  copyFileSync(join(repoRoot, "test/suite/fixture/store.py"), join(dir, "store.py"));
-  writeFileSync(join(dir, "kvtest.config.yaml"), text);
-  return dir;
-}
-
-describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
-  const tests = `
-  - { name: partition, run: { nemesis: partition, allow-vacuous: true }, expect: [linearizable, converges within 5s, "lost writes = 0"] }
-  - { name: killed, run: { nemesis: kill, allow-vacuous: true }, expect: linearizable }`;
-
-  test("passes with partitions and killed nodes", async () => {
-    const dir = project(suite("", tests));
-    const { exitCode, stdout, stderr } = await kvtest(["ci", "--junit", "out/junit.xml"], dir);
-    expect(stdout + stderr).toContain("2 passed (seed");
-    expect(exitCode).toBe(0);
-    expect(readFileSync(join(dir, "out/junit.xml"), "utf8")).toContain('tests="2" failures="0" errors="0"');
-    const runs = readdirSync(join(dir, "runs")).filter((name) => name !== "latest");
-    const histories = runs.map((name) => readFileSync(join(dir, "runs", name, "history.jsonl"), "utf8"));
-    expect(histories.some((text) => text.includes('"f":"partition"'))).toBe(true);
-    expect(histories.some((text) => text.includes('"f":"kill"'))).toBe(true);
-    expect(listProcesses(dir)).toEqual([]);
-  });
-
-  test("fails if it serves stale reads", async () => {
-    const dir = project(suite("--local-reads,", "  - { name: reads, expect: [linearizable, stale reads < 1 %] }"));
-    const summary = join(dir, "summary.md");
-    const github = { GITHUB_ACTIONS: "true", GITHUB_STEP_SUMMARY: summary };
-    const ended = await repeatUntil(
-      isInvalid,
-      (seed) => {
-        const words = [program, "ci", "--junit", "junit.xml", "--seed", String(seed)];
-        return execa(process.execPath, words, { cwd: dir, env: github, reject: false });
-      },
-      1,
-    );
-    expect(ended.exitCode).toBe(1);
-    expect(ended.stdout).toContain("FAIL     reads");
-    expect(ended.stdout).toMatch(
-      /^::error file=kvtest\.config\.yaml,line=11,title=kvtest%3A reads::not linearizable: key k/m,
-    );
-    expect(readFileSync(summary, "utf8")).toContain("| reads | failed |");
-    expect(readFileSync(join(dir, "junit.xml"), "utf8")).toMatch(/<failure type="failed" message="not linearizable/);
-    // The run directory can be checked again.
-    const again = await kvtestHere(["check", "runs/latest"], dir);
-    expect(again.exitCode).toBe(1);
-    const page = readdirSync(join(dir, "runs")).find((name) => name.includes("-external-")) ?? "";
-    expect(readFileSync(join(dir, "runs", page, "report.html"), "utf8")).toMatch(/[">]notes["<]/);
-  });
-
-  test("passes if it fails as expected, also in the JSON report", async () => {
-    const dir = project(suite("--local-reads,", "  - { name: reads, expected: invalid, expect: stale reads < 1 % }"));
-    let seed = 5;
-    const { exitCode, stdout } = await repeatUntil<CommandResult>(
-      (ended) => ended.exitCode === 0,
-      async (next) => kvtest(["ci", "--json", "--seed", String((seed = next))], dir),
-      seed,
-    );
-    const report = JSON.parse(stdout) as {
-      passed: number;
-      results: { because: string; attempts: { seed: number }[] }[];
-    };
-    expect(report).toMatchObject({ format: 1, passed: 1, failed: 0, flaky: 0, seed });
-    expect(report.results[0]?.because).toContain("invalid, as expected");
-    expect(report.results[0]?.attempts[0]?.seed).toBe(seed);
-    expect(exitCode).toBe(0);
-  });
-
-  test("is stopped by Ctrl-C", async () => {
-    const dir = project(suite("", "  - { name: long, run: { time-limit: 60s } }"));
-    const running = kvtest(["ci"], dir);
-    const log = join(dir, "runs/latest/history.jsonl");
-    await until("the run has begun", () => existsSync(log) && readFileSync(log, "utf8").length > 0, Boolean);
-    expect(listProcesses(dir).length).toBeGreaterThanOrEqual(3);
-    running.kill("SIGINT");
-    const { exitCode, stdout } = await running;
-    expect(exitCode).toBe(2);
-    expect(stdout).toContain("interrupted: 0 passed");
-    expect(listProcesses(dir)).toEqual([]);
-  });
-});
+import { freshDir, kvtestHere } from "./kvtest.js";
+import { project } from "./suite-project.js";
 
 describe("a suite of simulated tests", () => {
   const dir = project(`
@@ -126,7 +13,7 @@ tests:
   - { name: leader, expect: linearizable }
 `);
   const lastLine = async (...args: readonly string[]): Promise<string | undefined> =>
-    (await kvtest(["ci", "--quiet", "--seed", "1", ...args], dir)).stdout.trim().split("\n").at(-1);
+    (await kvtestHere(["ci", "--quiet", "--seed", "1", ...args], dir)).stdout.trim().split("\n").at(-1);
 
   test("can require consistency models, and stops after the first failure with --bail", async () => {
     expect(await lastLine()).toBe("2 passed, 1 failed (seed 1)");
@@ -140,20 +27,6 @@ tests:
   });
 });
 
-test("a database that does not start makes its test unknown, and the other tests still run", async () => {
-  const dir = project(`
-run: { nodes: 2, time-limit: 1s }
-tests:
-  - name: broken
-    database: { name: broken, start: { command: "false" }, ${http} }
-  - { name: the reference store, run: { rate: 100 } }
-`);
-  const { exitCode, stdout } = await kvtest(["ci", "--quiet"], dir);
-  expect(stdout).toMatch(/UNKNOWN +broken\n +the run failed: n\d ended before it was ready; its log:\n +runs/);
-  expect(stdout).toContain("1 passed, 1 unknown");
-  expect(exitCode).toBe(2);
-});
-
 test("a suite can read faults from a file and set their parameters", async () => {
   const dir = project(`
 run: { simulate: true, nodes: 2, time-limit: 2s, rate: 100, allow-vacuous: true }
@@ -163,7 +36,7 @@ tests:
   - { name: one, run: { nemesis: delay, fault-param: delay.latency=9..9 } }
 `);
   writeFileSync(join(dir, "faults.yaml"), "- at 500ms pause n2 for 500ms\n");
-  const { stdout, stderr } = await kvtest(["ci", "--json"], dir);
+  const { stdout, stderr } = await kvtestHere(["ci", "--json"], dir);
   const { results } = JSON.parse(stdout || stderr) as { results: { attempts: { dir: string }[] }[] };
   const faults = results.map(({ attempts }) => {
     const text = readFileSync(join(dir, attempts[0]?.dir ?? "", "faults.json"), "utf8");
@@ -198,7 +71,7 @@ tests:
   - { name: retried, expect: p99 < 5s during partition, unknown: retry }
   - { name: passes, expect: p99 < 5s during partition, unknown: pass }
 `);
-  const { exitCode, stdout } = await kvtest(["ci", "--json"], dir);
+  const { exitCode, stdout } = await kvtestHere(["ci", "--json"], dir);
   const { results } = JSON.parse(stdout) as { results: { outcome: string; attempts: { seed: number }[] }[] };
   expect(results.map(({ outcome, attempts }) => [outcome, attempts.length])).toEqual([
     ["unknown", 1],

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import type { RunConfig } from "../../src/config/config.js";
 import { resolveTest } from "../../src/spec/run-test.js";
 import { REFERENCE_SOURCE } from "../../src/spec/test.js";
-import { freshDir, kvtest, kvtestHere } from "./kvtest.js";
+import { freshDir, kvtestHere } from "./kvtest.js";
 
 let dir: string;
 beforeEach(() => {
@@ -60,37 +60,6 @@ test.each([
 ])("a suite with %s is refused", async (run, message) => {
   writeSuite(`tests: [{ name: a, run: { ${run} } }]`);
   expect((await here("ci")).stderr).toContain(message);
-});
-
-const STORE = `
-  const values = new Map();
-  require("node:http").createServer(async (request, response) => {
-    let body = "";
-    for await (const chunk of request) body += chunk;
-    if (request.method === "PUT") values.set(request.url, body);
-    response.end(values.get(request.url) ?? "null");
-  }).listen(process.argv[2], "127.0.0.1");`;
-const DATABASE = `{ name: notes, start: { command: node, args: [store.cjs, "{port}"] }, http: { read: { path: "/{key}" }, write: { path: "/{key}" } } }`;
-
-test("beside a suite, run and sweep test its database and say so", async () => {
-  writeFileSync(join(dir, "store.cjs"), STORE);
-  writeSuite(`database: ${DATABASE}\nrun: { nodes: 1, nemesis: kill }\ntests: [{ name: a }]`);
-  const { stderr, stdout } = await kvtest("run --time-limit 1 --rate 50 --seed 1 --quiet".split(" "), dir);
-  expect(stderr).toContain("testing the database of kvtest.config.yaml");
-  expect(stdout).toContain("--db kvtest.config.yaml --nodes 1");
-  expect(JSON.parse(readLatest("config.json"))).toMatchObject({
-    protocol: { database: "notes" },
-    nodes: ["n1"],
-    nemesis: { faults: [] },
-  });
-  for (const command of ["run", "sweep", "campaign"])
-    expect((await here(`${command} --mode raft`)).stderr).toContain("not to notes (--db reference selects it)");
-
-  const reference = await here(`run --db reference --mode raft ${SHORT}`);
-  expect(reference.stderr).toBe("");
-  expect(JSON.parse(readLatest("config.json"))).toMatchObject({ protocol: { mode: "raft" } });
-  const swept = await here("sweep --db reference --mode leader --nodes 1 --time-limit 1 --rate 50 --json");
-  expect(JSON.parse(swept.stdout)).toMatchObject({ finished: 1 });
 });
 
 test("the database of a suite keeps its settings, and several databases are not guessed between", async () => {

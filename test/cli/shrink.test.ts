@@ -1,12 +1,10 @@
 /** `kvtest shrink`. */
 
-import { spawnSync } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { repeatUntil, freshDir, isInvalid, kvtest, listProcesses, repoRoot, kvtestHere } from "./kvtest.js";
-
-const out = freshDir();
+import { kvtest, repoRoot, kvtestHere } from "./kvtest.js";
+import { out, type Summary } from "./shrink-runs.js";
 afterAll(() => rmSync(out, { recursive: true, force: true }));
 
 const run = async (...flags: readonly string[]): Promise<string> => {
@@ -14,30 +12,7 @@ const run = async (...flags: readonly string[]): Promise<string> => {
   return (JSON.parse(ended.stdout) as { readonly dir: string }).dir;
 };
 
-/** The directory of the first run that finds a violation. */
-async function findFailingRun(flagsOf: (seed: string) => readonly string[], seed: number): Promise<string> {
-  const common = ["run", "--out", out, "--json"];
-  const ended = await repeatUntil(isInvalid, async (n) => kvtest([...common, ...flagsOf(String(n))]), seed);
-  return (JSON.parse(ended.stdout) as { readonly dir: string }).dir;
-}
-
-interface Summary {
-  readonly reproduced: boolean;
-  readonly isSimulated: boolean;
-  readonly faults: readonly unknown[];
-  readonly nodes: number;
-  readonly rate: number;
-  readonly tries: number;
-  readonly concurrency: number;
-  readonly timeLimitMs: number;
-  readonly runs: number;
-  readonly failures: number;
-  readonly dir: string;
-}
-
 const BAD_QUORUM = ["--mode", "quorum", "--read-quorum", "1", "--write-quorum", "1", "--set", "read-repair=off"];
-/** Stale reads without faults: followers receive a write long after it was acknowledged. */
-const STALE = ["--read-from", "any", "--write-quorum", "0", "--replication-delay", "30..80"];
 const LATE = [...BAD_QUORUM, "--nemesis", "partition,pause", "--nemesis-interval", "1", "--seed", "2"];
 
 test("a run with weak quorums is shrunk in simulation, and the printed command reproduces the violation", async () => {
@@ -59,19 +34,6 @@ test("a run with weak quorums is shrunk in simulation, and the printed command r
   const again = await kvtestHere(["run", "--like", summary.dir, "--out", out, "--json"]);
   expect(JSON.parse(again.stdout)).toMatchObject({ status: "invalid" });
 });
-
-test("--real shrinks with real processes, measures the failure rate, and leaves nothing behind", async () => {
-  const flags = [...STALE, "--nodes", "3", "--time-limit", "2", "--concurrency", "4", "--nemesis", "none"];
-  const dir = await findFailingRun((seed) => [...flags, "--seed", seed], 3);
-  const ended = await kvtest(["shrink", dir, "--real", "--json", "--within", "3", "--runs", "4", "--confirm", "2"]);
-  const summary = JSON.parse(ended.stdout) as Summary;
-  // The time limit is too short to reach the smallest test.
-  expect(summary).toMatchObject({ reproduced: true, isSimulated: false, isSmallest: false, runs: 2 });
-  expect(listProcesses(out)).toEqual([]);
-});
-
-const hasPython = spawnSync("python3", ["--version"]).status === 0;
-if (!hasPython) process.stderr.write("python3 is not installed: skipping the test of an external database\n");
 
 test("valid runs, missing directories and invalid options are reported", async () => {
   const dir = await run("--simulate", "--time-limit", "1", "--seed", "1");

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { SweepReport } from "../../src/experiment/recommendation.js";
-import { freshDir, kvtest, listProcesses, until, kvtestHere } from "./kvtest.js";
+import { freshDir, kvtestHere } from "./kvtest.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };
 
@@ -19,7 +19,7 @@ test("a write waits for the k-th fastest of five followers, and the first chart 
   const dir = freshDir();
   const words =
     "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --time-limit 15 --seed 1";
-  await kvtest(words.split(" "), dir);
+  await kvtestHere(words.split(" "), dir);
   const folder = join(dir, "runs", readdirSync(join(dir, "runs"))[0]!);
   const page = readFileSync(join(folder, "sweep.html"), "utf8");
   const [, chart = ""] = /role="img" aria-label="([^"]+)"/.exec(page) ?? [];
@@ -36,7 +36,7 @@ test("a write waits for the k-th fastest of five followers, and the first chart 
   const links = [...page.matchAll(/<a href="(runs\/[^"]+)"><span class="verdict invalid"/g)];
   expect(links.length).toBeGreaterThanOrEqual(4);
   for (const [, link] of links) expect(readFileSync(join(folder, link!), "utf8")).toContain("Invalid:");
-}, 300_000);
+});
 
 test("a mode alone is compared in its sensible settings, and given options stay", async () => {
   const list = async (words: string) => (await kvtestHere(`sweep --list ${words}`.split(" "))).stdout.split("\n");
@@ -63,53 +63,15 @@ test("with --rate max, throughput is plotted on the page and in a separate file"
     "--runs",
     "1",
   ];
-  const { exitCode, stdout } = await kvtest([...words, "--seed", "1", "--plot", "plot.svg", "--json"], dir);
+  const { exitCode, stdout } = await kvtestHere([...words, "--seed", "1", "--plot", "plot.svg", "--json"], dir);
   expect(exitCode).toBe(0);
   const report = JSON.parse(stdout) as SweepOutput;
   expect(readFileSync(join(dir, report.dir, "sweep.html"), "utf8")).toContain("<h3>Throughput</h3>");
   const svg = readFileSync(join(dir, "plot.svg"), "utf8");
   expect(svg).toMatch(/<title>Throughput\. abd: [\d,]+\/s; raft: [\d,]+\/s<\/title>/);
   rmSync(join(dir, "plot.svg"));
-  expect((await kvtest(["sweep", "--resume", report.dir, "--plot", "again.svg"], dir)).exitCode).toBe(0);
+  expect((await kvtestHere(["sweep", "--resume", report.dir, "--plot", "again.svg"], dir)).exitCode).toBe(0);
   expect(readFileSync(join(dir, "again.svg"), "utf8")).toBe(svg);
-});
-
-test("Ctrl-C leaves no process behind, and --resume continues the sweep", async () => {
-  const dir = freshDir();
-  const words = ["sweep", "--write-quorum", "0..1", "--nodes", "3", "--time-limit", "2", "--rate", "100"];
-  const running = kvtest([...words, "--seed", "1"], dir);
-  const sweeps = (): readonly string[] =>
-    existsSync(join(dir, "runs")) ? readdirSync(join(dir, "runs")).filter((name) => name.includes("-sweep-")) : [];
-  const doneIn = (name: string): number => {
-    const file = join(dir, "runs", name, "done.jsonl");
-    return existsSync(file) ? readFileSync(file, "utf8").trim().split("\n").length : 0;
-  };
-  await until(
-    "one run is done",
-    () => sweeps().map(doneIn),
-    ([done = 0]) => done >= 1,
-  );
-  const folder = join("runs", sweeps()[0] ?? "");
-  await until(
-    "the next run has begun",
-    () => readdirSync(join(dir, folder, "runs")),
-    (runs) => runs.length >= 3,
-  );
-  running.kill("SIGINT");
-  const ended = await running;
-  expect(ended.exitCode).toBe(2);
-  expect(ended.stdout).toContain(`continue  npx kvtest sweep --resume ${folder}`);
-  expect(listProcesses(dir)).toEqual([]);
-  // The directory of the interrupted run is removed. Only the link "latest" still points to it.
-  const finished = readdirSync(join(dir, folder, "runs")).filter((name) => name !== "latest");
-  expect(finished).toHaveLength(1);
-
-  const again = await kvtest(["sweep", "--resume", folder, "--json"], dir);
-  expect(again.exitCode).toBe(0);
-  const report = JSON.parse(again.stdout) as SweepOutput;
-  expect([report.finished, report.planned]).toEqual([2, 2]);
-  expect(readdirSync(join(dir, folder, "runs"))).toEqual(expect.arrayContaining(finished));
-  expect(doneIn(sweeps()[0] ?? "")).toBe(2);
 });
 
 test("all invalid settings are reported before anything runs", async () => {

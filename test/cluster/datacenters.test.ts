@@ -1,16 +1,12 @@
 /** Replication across data centres: simulated, and with real processes. */
 
-import { rmSync } from "node:fs";
-import { join } from "node:path";
 import { expect, test } from "vitest";
 import { listCutLinks } from "../../nemesis/schedule/grudge.js";
 import { datacenterOf, homeOfThread } from "../../src/config/datacenters.js";
 import { parseRunFlags, type RunFlags } from "../../src/config/flags.js";
 import { measureRun, type RunFigures } from "../../src/experiment/figures.js";
-import { evaluateDirectory } from "../../src/experiment/evaluations.js";
 import { drawFaultSchedule } from "../../src/spec/fault-schedule.js";
 import { simulateRun } from "../../src/reference/simulate.js";
-import { type CommandResult, repeatUntil, freshDir, isDecided, kvtest } from "../cli/kvtest.js";
 
 const PLACED = { datacenters: "eu=3,us=3,asia=1", wanDelay: "eu-us=80,eu-asia=160,us-asia=120" } as const;
 
@@ -85,25 +81,4 @@ test("partitions separate all data centres or the chosen two, and kills hit a wh
   expect(cuts({ between: "eu,us" })).toEqual(["0-1"]);
   const killed = faultsOf({ nemesis: "kill", target: "datacenter" }).map(({ fault }) => "who" in fault && fault.who);
   expect(new Set(killed.map(String))).toEqual(new Set(groups.map(String)));
-});
-
-test("real processes in two data centres are as far apart as configured", async () => {
-  const out = freshDir();
-  const flags = ["--mode", "quorum", "--datacenters", "eu=2,us=1", "--wan-delay", "eu-us=200", "--no-cas"];
-  const load = ["--time-limit", "3", "--rate", "50", "--timeout", "3000", "--set", "quorum-timeout=2000"];
-  const { exitCode, stdout } = await repeatUntil(
-    isDecided,
-    async (seed): Promise<CommandResult> =>
-      kvtest(["run", ...flags, ...load, "--seed", String(seed), "--out", out, "--json"]),
-    1,
-  );
-  expect(exitCode, stdout).toBe(0);
-  const { dir } = JSON.parse(stdout) as { readonly dir: string };
-  const figures = await evaluateDirectory(join(dir), "figures");
-  if ("problem" in figures) throw new Error(figures.problem);
-  const [eu = 0, us = 0] = mediansOf(figures.result.write);
-  // Two of three nodes are in eu, so its clients need no message to us.
-  expect(us).toBeGreaterThan(180);
-  expect(eu).toBeLessThan(us - 100);
-  rmSync(out, { recursive: true });
 });

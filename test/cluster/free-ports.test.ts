@@ -1,12 +1,7 @@
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { join } from "node:path";
-import { transform } from "esbuild";
-import { execa } from "execa";
 import { expect, test } from "vitest";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
-import { repoRoot } from "../cli/kvtest.js";
 
 test("the ports are distinct, free, and outside the ephemeral range", async () => {
   const ports = await findFreePorts(200);
@@ -36,14 +31,4 @@ test("ports in use and ports that were returned before are skipped", async () =>
   const taken = Array.from({ length: 11 }, (_, i) => 10_000 + ((first - 10_000 + i) % 10_000));
   expect(ports.filter((port) => taken.includes(port))).toEqual([]);
   for (const holder of holders) holder.close();
-});
-
-test.runIf(process.platform === "linux")("another process does not get the ports of nodes that are down", async () => {
-  const own = await findFreePorts(200);
-  const { code } = await transform(readFileSync(join(repoRoot, "src/cluster/free-ports.ts"), "utf8"), { loader: "ts" });
-  // It goes once through the whole range.
-  const script = `${code} for (let i = 0; i < 100; i++) console.log((await findFreePorts(100)).join("\\n"));`;
-  const { stdout } = await execa({ lines: true })`node --input-type=module --eval ${script}`;
-  expect(stdout).toHaveLength(10_000);
-  expect(own.filter((port) => stdout.includes(String(port)))).toEqual([]);
 });

@@ -7,9 +7,9 @@ import { parseRunFlags, type RunFlags, type TestConfig } from "../../src/config/
 import { scaleQuorum } from "../../src/config/mode.js";
 import { describeReferenceStore, requireReferenceTest } from "../../src/reference/database.js";
 import { restrictFault, restrictToNodes } from "../../src/experiment/fewer-nodes.js";
+import { chooseSeed } from "../rounds.js";
 
-const seed = Number(process.env["SEED"] ?? Date.now() % 1e6);
-console.log(`fewer nodes: SEED=${seed}`);
+const seed = chooseSeed("fewer-nodes");
 
 const testOf = (flags: RunFlags): TestConfig => {
   const parsed = parseRunFlags({ seed: "1", ...flags }, 0);

@@ -7,9 +7,9 @@ import { DEFAULT_SHAPES } from "../../nemesis/schedule/grudge.js";
 import { DRAWN_KINDS, drawSchedule, type Schedule } from "../../nemesis/schedule/schedule.js";
 import { TIMINGS, type ScheduleOptions } from "../../nemesis/schedule/schedule-options.js";
 import { validateSchedule } from "../../nemesis/schedule/validate-schedule.js";
+import { chooseSeed } from "../rounds.js";
 
-const seed = Number(process.env["SEED"] ?? Date.now() % 1e6);
-console.log(`timings: SEED=${seed}`);
+const seed = chooseSeed("timings");
 const laws = { seed, numRuns: 150 };
 
 const nodes = ["n1", "n2", "n3", "n4", "n5"];

@@ -6,7 +6,8 @@ import { NO_PROMISES, PROMISES } from "./modes.js";
 import { firstWithout, seedsWhere } from "./protocol/simulated.js";
 import { rounds } from "../rounds.js";
 
-const SEEDS = rounds(15);
+/** Three at least, because one seed may have hardly any operation between its faults. */
+const SEEDS = Math.max(3, rounds(15));
 const SEEDS_MAX = 300;
 
 describe("under crashes, pauses, partitions, lost and duplicated messages", () => {

@@ -1,85 +1,11 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { once } from "node:events";
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { RunVerdict } from "../../checker/judge.js";
-import { repeatUntil, freshDir, isInvalid, kvtest, listProcesses, until, kvtestHere } from "../cli/kvtest.js";
-
-const jsonOf = (stdout: string) => JSON.parse(stdout) as RunVerdict & { dir: string; seed: number };
-const verdictOf = (verdict: RunVerdict, checker: string) => verdict.verdicts.find((one) => one.checker === checker);
-
-test("stale reads from followers are detected, explained and quantified", async () => {
-  const out = freshDir();
-  const late = ["--read-from", "any", "--write-quorum", "0", "--replication-delay", "30..80"];
-  const flags = ["run", ...late, "--nodes", "3", "--time-limit", "2"];
-  const run = await repeatUntil(
-    isInvalid,
-    async (seed) => kvtest([...flags, "--seed", String(seed), "--out", out, "--json"]),
-    5,
-  );
-  const verdict = jsonOf(run.stdout);
-  expect([run.exitCode, verdict.status], run.stderr).toEqual([1, "invalid"]);
-  const linearizable = verdictOf(verdict, "linearizable");
-  expect(linearizable?.status).toBe("invalid");
-  expect(linearizable?.witness.length).toBeGreaterThan(1);
-  expect(verdictOf(verdict, "fresh")).toMatchObject({ status: "invalid" });
-  expect(listProcesses(out)).toEqual([]);
-  const checked = await kvtestHere(["check", verdict.dir]);
-  expect(checked.exitCode).toBe(1);
-  expect(checked.stdout).toContain("INVALID");
-});
-
-test("with quorums of one among five replicas, a violation is found", async () => {
-  const out = freshDir();
-  const weak = ["--mode", "quorum", "--read-quorum", "1", "--write-quorum", "1", "--workload", "unique-register"];
-  const faults = ["--nemesis", "partition", "--nemesis-interval", "1"];
-  const flags = ["run", ...weak, ...faults, "--time-limit", "2", "--out", out, "--json"];
-  const run = await repeatUntil(isInvalid, async (seed) => kvtest([...flags, "--seed", String(seed)]), 2);
-  expect([run.exitCode, jsonOf(run.stdout).status], run.stderr).toEqual([1, "invalid"]);
-  expect(listProcesses(out)).toEqual([]);
-});
-
-test("after Ctrl-C the run reverts its faults, stops, and checks the recorded history", async () => {
-  const out = freshDir();
-  const child = kvtest(["run", "--nemesis", "pause,partition", "--nodes", "3", "--time-limit", "60", "--out", out]);
-  await until(
-    "a history",
-    () => historyLength(out),
-    (length) => length > 20_000,
-  );
-  child.kill("SIGINT");
-  const ended = await child;
-  expect([0, 2], ended.stderr).toContain(ended.exitCode);
-  expect(ended.stdout).toContain("interrupted");
-  expect(existsSync(join(out, "latest", "verdict.json"))).toBe(true);
-  expect(listProcesses(out)).toEqual([]);
-});
-
-test("a killed kvtest leaves no node, not even a stopped one, and a valid history file", async () => {
-  const out = freshDir();
-  const flags = ["--nodes", "3", "--nemesis", "pause", "--nemesis-interval", "1", "--time-limit", "60"];
-  const child = kvtest(["run", ...flags, "--seed", "9", "--out", out]);
-  await until(
-    "a paused node",
-    () => listProcesses(out),
-    (lines) => lines.some((line) => /^\s*\d+\s+T/.test(line)),
-  );
-  child.kill("SIGKILL");
-  await child;
-  await until(
-    "no process is left",
-    () => listProcesses(out),
-    (lines) => lines.length === 0,
-  );
-  expect(existsSync(join(out, "latest", "verdict.json"))).toBe(false);
-  const checked = await kvtestHere(["check", join(out, "latest"), "--json"]);
-  expect([0, 2], checked.stderr).toContain(checked.exitCode);
-  expect(verdictOf(JSON.parse(checked.stdout) as RunVerdict, "linearizable")?.status).toBe("valid");
-});
+import { freshDir, kvtestHere } from "../cli/kvtest.js";
 
 test("all invalid flags are reported, with exit code 254 and without a run directory", async () => {
   const out = join(freshDir(), "runs");
-  const run = await kvtest([
+  const run = await kvtestHere([
     "run",
     "--mode",
     "quorum",
@@ -97,8 +23,8 @@ test("all invalid flags are reported, with exit code 254 and without a run direc
   expect(run.stderr).toContain('--concurrency: "none"');
   expect(run.stderr).not.toContain("    at ");
   expect(existsSync(out)).toBe(false);
-  expect((await kvtest(["run", "--frobnicate"])).exitCode).toBe(254);
-  expect((await kvtest(["dance"])).exitCode).toBe(254);
+  expect((await kvtestHere(["run", "--frobnicate"])).exitCode).toBe(254);
+  expect((await kvtestHere(["dance"])).exitCode).toBe(254);
 });
 
 test("an invalid history is reported with its lines and exit code 254", async () => {
@@ -123,25 +49,6 @@ test("an invalid history is reported with its lines and exit code 254", async ()
   mkdirSync(join(dir, "empty"));
   expect((await kvtestHere(["check", join(dir, "empty")])).exitCode).toBe(254);
 });
-
-test("kvtest cluster start serves HTTP requests until Ctrl-C", async () => {
-  const out = freshDir();
-  const child = kvtest(["cluster", "start", "--nodes", "3", "--json", "--dir", out]);
-  const [line] = (await once(child.stdout, "data")) as [Buffer];
-  const nodes = JSON.parse(String(line)) as { name: string; http: string }[];
-  const written = await fetch(`${nodes[0]?.http}/write`, { method: "POST", body: '{"key":"a","value":1}' });
-  expect(written.status).toBe(200);
-  const read = await fetch(`${nodes[0]?.http}/read?key=a`);
-  expect(await read.json()).toMatchObject({ value: 1 });
-  child.kill("SIGINT");
-  expect((await child).exitCode).toBe(0);
-  expect(listProcesses(out)).toEqual([]);
-});
-
-function historyLength(out: string): number {
-  const file = join(out, "latest", "history.jsonl");
-  return existsSync(file) ? readFileSync(file).length : 0;
-}
 
 test("kvtest report --list lists the newest run first", async () => {
   const out = freshDir();

@@ -8,7 +8,7 @@ const ENTRY_POINTS: readonly string[] = ["checker/index.ts", "nemesis/index.ts",
 
 export const names: Rule = (source) => {
   const problems: string[] = [];
-  const file = posix.basename(source.path).replace(/(\.(test|soak|bench))?\.[a-z]+$/, "");
+  const file = posix.basename(source.path).replace(/(\.(test|system|soak|bench))?\.[a-z]+$/, "");
   const folders = posix.dirname(source.path).split("/");
   if (!isCode(source)) return [];
   for (const name of [file, ...folders]) {

@@ -2,9 +2,9 @@ import { expect, test } from "vitest";
 import { draw } from "../../../checker/base/random.js";
 import { DISTRIBUTIONS, type Distribution } from "../../../nemesis/system.js";
 import { sampleDelayMs } from "../../../nemesis/network/latency.js";
+import { chooseSeed } from "../../rounds.js";
 
-const seed = Number(process.env["SEED"] ?? Date.now() % 1e6);
-console.log(`latency: SEED=${seed}`);
+const seed = chooseSeed("latency");
 
 const COUNT = 50_000;
 

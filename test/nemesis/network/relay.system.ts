@@ -13,9 +13,9 @@ import {
   waitUntilStable,
 } from "./relay-fixture.js";
 import { dial, startServer, waitUntil, TRANSPORTS } from "./peers.js";
+import { chooseSeed } from "../../rounds.js";
 
-const seed = Number(process.env["SEED"] ?? Date.now() % 1e6);
-console.log(`relay: SEED=${seed}`);
+const seed = chooseSeed("relay");
 
 afterEach(closeAll);
 

@@ -56,7 +56,8 @@ const changeRing =
     sim.after(100, next);
   };
 
-const SEEDS = rounds(80);
+/** Twenty at least, because a change completes in only some of them. */
+const SEEDS = Math.max(20, rounds(80));
 
 /** Returns the seeds whose runs lack the property, the number of runs that do not settle, and of completed changes. */
 async function runWithChanges(options: Simulated, holds: Property, seeds = SEEDS) {

@@ -22,7 +22,7 @@ const PACKAGES = {
   sshd: "openssh-server",
   nft: "nftables",
 };
-const TESTS = ["test/nemesis/network/namespaces.test.ts", "test/cluster/hosts.test.ts"];
+const TESTS = ["test/nemesis/network/namespaces.system.ts", "test/cluster/hosts.system.ts"];
 const SLOWDOWN = 5;
 
 const folder = join(repoRoot, "test/soak/netem");
@@ -37,7 +37,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(built, { recursive: true }));
 
 test("delays are as long as requested in namespaces, and take effect on remote hosts", async () => {
-  const run = "node_modules/vitest/vitest.mjs run --config test/vitest.config.ts --no-file-parallelism --no-color";
+  const run = "node_modules/vitest/vitest.mjs run --config test/system.config.ts --no-file-parallelism --no-color";
   writeFileSync(join(built, "command"), `CI=true '${process.execPath}' ${run} -t delay ${TESTS.join(" ")}\n`);
   // All of it ends with this process, however that ends.
   const enclosed = ["--pdeathsig", "KILL", "unshare", "--pid", "--fork", "--kill-child", "--mount-proc"];

@@ -1,0 +1,123 @@
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import {
+  type CommandResult,
+  repeatUntil,
+  isInvalid,
+  kvtest,
+  listProcesses,
+  program,
+  until,
+  kvtestHere,
+} from "./kvtest.js";
+import { execa } from "execa";
+import { project } from "./suite-project.js";
+
+const hasPython = spawnSync("python3", ["--version"]).status === 0;
+
+const http = `http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" }, cas: { path: "/kv/{key}" }, dump: { path: /dump }, greet: /health }`;
+const database = (more: string) => `
+  name: notes
+  start:
+    command: python3
+    args: [store.py, ${more} --name, "{name}", --port, "{port}", --data, "{data}", --peers, "{peers}"]
+  ready: { http: /health }
+  ${http}
+`;
+const suite = (more: string, tests: string) => `database:${database(more)}
+run: { nodes: 3, time-limit: 2s, rate: 150 }
+tests:
+${tests}
+`;
+
+describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
+  const tests = `
+  - { name: partition, run: { nemesis: partition, allow-vacuous: true }, expect: [linearizable, converges within 5s, "lost writes = 0"] }
+  - { name: killed, run: { nemesis: kill, allow-vacuous: true }, expect: linearizable }`;
+
+  test("passes with partitions and killed nodes", async () => {
+    const dir = project(suite("", tests));
+    const { exitCode, stdout, stderr } = await kvtest(["ci", "--junit", "out/junit.xml"], dir);
+    expect(stdout + stderr).toContain("2 passed (seed");
+    expect(exitCode).toBe(0);
+    expect(readFileSync(join(dir, "out/junit.xml"), "utf8")).toContain('tests="2" failures="0" errors="0"');
+    const runs = readdirSync(join(dir, "runs")).filter((name) => name !== "latest");
+    const histories = runs.map((name) => readFileSync(join(dir, "runs", name, "history.jsonl"), "utf8"));
+    expect(histories.some((text) => text.includes('"f":"partition"'))).toBe(true);
+    expect(histories.some((text) => text.includes('"f":"kill"'))).toBe(true);
+    expect(listProcesses(dir)).toEqual([]);
+  });
+
+  test("fails if it serves stale reads", async () => {
+    const dir = project(suite("--local-reads,", "  - { name: reads, expect: [linearizable, stale reads < 1 %] }"));
+    const summary = join(dir, "summary.md");
+    const github = { GITHUB_ACTIONS: "true", GITHUB_STEP_SUMMARY: summary };
+    const ended = await repeatUntil(
+      isInvalid,
+      (seed) => {
+        const words = [program, "ci", "--junit", "junit.xml", "--seed", String(seed)];
+        return execa(process.execPath, words, { cwd: dir, env: github, reject: false });
+      },
+      1,
+    );
+    expect(ended.exitCode).toBe(1);
+    expect(ended.stdout).toContain("FAIL     reads");
+    expect(ended.stdout).toMatch(
+      /^::error file=kvtest\.config\.yaml,line=11,title=kvtest%3A reads::not linearizable: key k/m,
+    );
+    expect(readFileSync(summary, "utf8")).toContain("| reads | failed |");
+    expect(readFileSync(join(dir, "junit.xml"), "utf8")).toMatch(/<failure type="failed" message="not linearizable/);
+    // The run directory can be checked again.
+    const again = await kvtestHere(["check", "runs/latest"], dir);
+    expect(again.exitCode).toBe(1);
+    const page = readdirSync(join(dir, "runs")).find((name) => name.includes("-external-")) ?? "";
+    expect(readFileSync(join(dir, "runs", page, "report.html"), "utf8")).toMatch(/[">]notes["<]/);
+  });
+
+  test("passes if it fails as expected, also in the JSON report", async () => {
+    const dir = project(suite("--local-reads,", "  - { name: reads, expected: invalid, expect: stale reads < 1 % }"));
+    let seed = 5;
+    const { exitCode, stdout } = await repeatUntil<CommandResult>(
+      (ended) => ended.exitCode === 0,
+      async (next) => kvtest(["ci", "--json", "--seed", String((seed = next))], dir),
+      seed,
+    );
+    const report = JSON.parse(stdout) as {
+      passed: number;
+      results: { because: string; attempts: { seed: number }[] }[];
+    };
+    expect(report).toMatchObject({ format: 1, passed: 1, failed: 0, flaky: 0, seed });
+    expect(report.results[0]?.because).toContain("invalid, as expected");
+    expect(report.results[0]?.attempts[0]?.seed).toBe(seed);
+    expect(exitCode).toBe(0);
+  });
+
+  test("is stopped by Ctrl-C", async () => {
+    const dir = project(suite("", "  - { name: long, run: { time-limit: 60s } }"));
+    const running = kvtest(["ci"], dir);
+    const log = join(dir, "runs/latest/history.jsonl");
+    await until("the run has begun", () => existsSync(log) && readFileSync(log, "utf8").length > 0, Boolean);
+    expect(listProcesses(dir).length).toBeGreaterThanOrEqual(3);
+    running.kill("SIGINT");
+    const { exitCode, stdout } = await running;
+    expect(exitCode).toBe(2);
+    expect(stdout).toContain("interrupted: 0 passed");
+    expect(listProcesses(dir)).toEqual([]);
+  });
+});
+
+test("a database that does not start makes its test unknown, and the other tests still run", async () => {
+  const dir = project(`
+run: { nodes: 2, time-limit: 1s }
+tests:
+  - name: broken
+    database: { name: broken, start: { command: "false" }, ${http} }
+  - { name: the reference store, run: { rate: 100 } }
+`);
+  const { exitCode, stdout } = await kvtest(["ci", "--quiet"], dir);
+  expect(stdout).toMatch(/UNKNOWN +broken\n +the run failed: n\d ended before it was ready; its log:\n +runs/);
+  expect(stdout).toContain("1 passed, 1 unknown");
+  expect(exitCode).toBe(2);
+});

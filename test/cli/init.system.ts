@@ -1,0 +1,108 @@
+import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import { expect, test } from "vitest";
+import { parse } from "yaml";
+import { findExecutable } from "../../nemesis/host/run-program.js";
+import { freshDir, isDecided, isInvalid, kvtest, listProcesses, program, repeatUntil, repoRoot } from "./kvtest.js";
+import { HAS_NAMESPACES, kvtestAsUser } from "./ordinary-user.js";
+
+const readDefinition = (dir: string): unknown =>
+  (parse(readFileSync(join(dir, "kvtest.config.yaml"), "utf8")) as { readonly database: unknown }).database;
+
+const REQUESTS = [
+  "--write",
+  `curl -X PUT localhost:8000/kv/foo -d '{"value":"bar"}'`,
+  "--read",
+  "curl localhost:8001/kv/foo",
+];
+const SHORT = ["--time-limit", "3", "--rate", "50"];
+
+test.runIf(HAS_NAMESPACES)("from a Compose file and two curl lines, the first run finds the stale reads", async () => {
+  const dir = freshDir();
+  cpSync(join(repoRoot, "test/cluster/fixture/semi-sync"), dir, { recursive: true });
+  const init = await kvtestAsUser(["init", "--programs", "machine", ...REQUESTS], dir);
+  expect([init.exitCode, init.stdout], init.stderr).toEqual([
+    0,
+    expect.stringContaining("writes are accepted by main\n"),
+  ]);
+  expect(readDefinition(dir)).toMatchObject({
+    http: { read: { path: "/kv/{key}", value: "/value" }, write: { path: "/kv/{key}", body: '{"value":"{value}"}' } },
+    writeNodes: "leader",
+    promises: { registers: "linearizable" },
+  });
+  expect(readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8")).toContain("npx kvtest ci kvtest.config.yaml");
+  const run = await repeatUntil(
+    isInvalid,
+    async (seed) => kvtestAsUser(["run", ...SHORT, "--seed", String(seed)], dir),
+    1,
+  );
+  expect([run.exitCode, run.stdout], run.stderr).toEqual([1, expect.stringContaining("stale read")]);
+  expect(listProcesses(dir)).toEqual([]);
+});
+
+function copyStore(dir = freshDir()): string {
+  mkdirSync(dir, { recursive: true });
+  copyFileSync(join(repoRoot, "test/init/elected-store.mjs"), join(dir, "store.mjs"));
+  return dir;
+}
+
+const FIRST = "node store.mjs {host} {port} {ports.peers}";
+
+test("from OpenAPI, a correct store with a second port, a join flag and failing followers passes", async () => {
+  const top = freshDir();
+  const dir = copyStore(join(top, "notes"));
+  const start = ["--first", FIRST, "--start", `${FIRST} {n1.host}:{n1.ports.peers}`, "--nodes", "2"];
+  const init = await kvtest(["init", "notes", ...start, "--no-workflow"], top);
+  expect([init.exitCode, init.stdout], init.stderr).toEqual([0, expect.stringContaining("cd notes\n")]);
+  expect(readdirSync(dir)).toEqual(["kvtest.config.yaml", "store.mjs"]);
+  expect(readDefinition(dir)).toMatchObject({
+    name: "notes",
+    ports: ["peers"],
+    nodes: { n2: { after: ["n1"] } },
+    http: {
+      read: { path: "/get?key={key}", value: "/{key}", absent: ["not found"] },
+      write: { method: "POST", path: "/set", ok: [{ "/status": "ok" }] },
+    },
+    clientNodes: "leader",
+    writeNodes: "leader",
+  });
+  const run = await repeatUntil(isDecided, async (seed) => kvtest(["run", ...SHORT, "--seed", String(seed)], dir), 1);
+  expect(run.exitCode, run.stdout + run.stderr).toBe(0);
+  expect(readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8")).not.toMatch(/"write".*not the leader/);
+});
+
+// `script` gives it a terminal.
+test.runIf(process.platform === "linux" && findExecutable("script") !== null)(
+  "in a terminal it asks for what is missing",
+  async () => {
+    const dir = copyStore();
+    const line = `stty cols 200 rows 50; ${process.execPath} ${program} init --nodes 1`;
+    const running = execa("script", ["-qec", line, "/dev/null"], { cwd: dir, reject: false, env: { NO_COLOR: "1" } });
+    const dialogue = [
+      ["starts a node", FIRST],
+      ["another command", ""],
+      ["writes a key", `curl localhost/set -d '{"key":"a","value":"b"}'`],
+      ["reads it", "curl localhost/get?key=a"],
+      ["promise", "\u001B[A"],
+    ];
+    let output = "";
+    running.stdout.on("data", (chunk) => {
+      output += String(chunk);
+      if (dialogue[0] !== undefined && output.includes(dialogue[0][0]!))
+        running.stdin.write(`${dialogue.shift()![1]}\r`);
+    });
+    expect((await running).exitCode, output).toBe(0);
+    expect(readDefinition(dir)).toMatchObject({ start: { command: "node" }, promises: { registers: null } });
+  },
+);
+
+test("if the store does not fit, no file is written", async () => {
+  const dir = copyStore();
+  const { exitCode, stderr } = await kvtest(["init", "--start", FIRST, "--nodes", "1", ...REQUESTS], dir);
+  expect([exitCode, stderr]).toEqual([
+    254,
+    expect.stringMatching(/no node accepted a write\n.*PUT \/kv\/kvtest.*\n.*404/),
+  ]);
+  expect(readdirSync(dir)).toEqual(["store.mjs"]);
+});

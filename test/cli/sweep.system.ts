@@ -1,0 +1,45 @@
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import type { SweepReport } from "../../src/experiment/recommendation.js";
+import { freshDir, kvtest, listProcesses, until } from "./kvtest.js";
+
+type SweepOutput = SweepReport & { readonly dir: string };
+
+test("Ctrl-C leaves no process behind, and --resume continues the sweep", async () => {
+  const dir = freshDir();
+  const words = ["sweep", "--write-quorum", "0..1", "--nodes", "3", "--time-limit", "2", "--rate", "100"];
+  const running = kvtest([...words, "--seed", "1"], dir);
+  const sweeps = (): readonly string[] =>
+    existsSync(join(dir, "runs")) ? readdirSync(join(dir, "runs")).filter((name) => name.includes("-sweep-")) : [];
+  const doneIn = (name: string): number => {
+    const file = join(dir, "runs", name, "done.jsonl");
+    return existsSync(file) ? readFileSync(file, "utf8").trim().split("\n").length : 0;
+  };
+  await until(
+    "one run is done",
+    () => sweeps().map(doneIn),
+    ([done = 0]) => done >= 1,
+  );
+  const folder = join("runs", sweeps()[0] ?? "");
+  await until(
+    "the next run has begun",
+    () => readdirSync(join(dir, folder, "runs")),
+    (runs) => runs.length >= 3,
+  );
+  running.kill("SIGINT");
+  const ended = await running;
+  expect(ended.exitCode).toBe(2);
+  expect(ended.stdout).toContain(`continue  npx kvtest sweep --resume ${folder}`);
+  expect(listProcesses(dir)).toEqual([]);
+  // The directory of the interrupted run is removed. Only the link "latest" still points to it.
+  const finished = readdirSync(join(dir, folder, "runs")).filter((name) => name !== "latest");
+  expect(finished).toHaveLength(1);
+
+  const again = await kvtest(["sweep", "--resume", folder, "--json"], dir);
+  expect(again.exitCode).toBe(0);
+  const report = JSON.parse(again.stdout) as SweepOutput;
+  expect([report.finished, report.planned]).toEqual([2, 2]);
+  expect(readdirSync(join(dir, folder, "runs"))).toEqual(expect.arrayContaining(finished));
+  expect(doneIn(sweeps()[0] ?? "")).toBe(2);
+});

@@ -1,0 +1,32 @@
+/** Replication across data centres: simulated, and with real processes. */
+
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { type RunFigures } from "../../src/experiment/figures.js";
+import { evaluateDirectory } from "../../src/experiment/evaluations.js";
+import { type CommandResult, repeatUntil, freshDir, isDecided, kvtest } from "../cli/kvtest.js";
+
+const mediansOf = (figures: RunFigures["read"]): readonly number[] =>
+  figures!.datacenters.map(({ latency }) => latency!.p50.ms);
+
+test("real processes in two data centres are as far apart as configured", async () => {
+  const out = freshDir();
+  const flags = ["--mode", "quorum", "--datacenters", "eu=2,us=1", "--wan-delay", "eu-us=200", "--no-cas"];
+  const load = ["--time-limit", "3", "--rate", "50", "--timeout", "3000", "--set", "quorum-timeout=2000"];
+  const { exitCode, stdout } = await repeatUntil(
+    isDecided,
+    async (seed): Promise<CommandResult> =>
+      kvtest(["run", ...flags, ...load, "--seed", String(seed), "--out", out, "--json"]),
+    1,
+  );
+  expect(exitCode, stdout).toBe(0);
+  const { dir } = JSON.parse(stdout) as { readonly dir: string };
+  const figures = await evaluateDirectory(join(dir), "figures");
+  if ("problem" in figures) throw new Error(figures.problem);
+  const [eu = 0, us = 0] = mediansOf(figures.result.write);
+  // Two of three nodes are in eu, so its clients need no message to us.
+  expect(us).toBeGreaterThan(180);
+  expect(eu).toBeLessThan(us - 100);
+  rmSync(out, { recursive: true });
+});

@@ -1,0 +1,65 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import type { TimedFault } from "../../nemesis/index.js";
+import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+
+interface FaultLine {
+  readonly fault: string;
+  readonly phase: "begin" | "end";
+  readonly time: number;
+}
+
+const faultsIn = (dir: string): readonly FaultLine[] =>
+  readFileSync(join(dir, "history.jsonl"), "utf8")
+    .split("\n")
+    .filter((line) => line.includes('"fault":'))
+    .map((line) => JSON.parse(line) as FaultLine);
+
+const planIn = (dir: string): readonly TimedFault[] =>
+  (JSON.parse(readFileSync(join(dir, "faults.json"), "utf8")) as { faults: readonly TimedFault[] }).faults;
+
+/** A low rate, because only the times of the faults matter. */
+const CALM = "--nodes 3 --time-limit 2.5 --rate 50 --concurrency 4 --set fsync=off --allow-vacuous".split(" ");
+
+const run = async (out: string, ...flags: readonly string[]): Promise<string> => {
+  const ended = await kvtest(["run", ...CALM, "--out", out, "--json", ...flags]);
+  expect(ended.exitCode, ended.stderr).toBe(0);
+  return (JSON.parse(ended.stdout) as { dir: string }).dir;
+};
+
+/** The begin and end events of all faults, in recorded order. */
+const orderIn = (dir: string): readonly string[] => faultsIn(dir).map(({ fault, phase }) => `${fault} ${phase}`);
+
+test("a saved schedule can be repeated from its run directory or file", async () => {
+  const out = freshDir();
+  const first = await run(out, "--nemesis", "partition,pause,delay", "--seed", "11");
+  expect(planIn(first).length).toBeGreaterThan(3);
+  for (const saved of [first, join(first, "faults.json")]) {
+    const again = await run(out, "--faults", saved, "--seed", "1");
+    expect(planIn(again)).toEqual(planIn(first));
+    expect(orderIn(again).toSorted()).toEqual(orderIn(first).toSorted());
+    // How late a fault begins depends on the load of the machine. The soak test measures it.
+    const began = new Map(faultsIn(again).map(({ fault, phase, time }) => [`${fault} ${phase}`, time / 1e6]));
+    for (const { id, atMs } of planIn(first)) expect(began.get(`${id} begin`), id).toBeGreaterThanOrEqual(atMs - 5);
+  }
+  expect(listProcesses(out)).toEqual([]);
+});
+
+test("a hand-written schedule is executed as written", async () => {
+  const out = freshDir();
+  const script = join(out, "faults.yaml");
+  writeFileSync(
+    script,
+    "- at 300ms partition n1 | n2,n3\n- at 900ms heal\n- { at: 1.2s, for: 400ms, pause: leader }\n",
+  );
+  const dir = await run(out, "--faults", script);
+  expect(planIn(dir)).toMatchObject([
+    { id: "f1", atMs: 300, forMs: 600, fault: { f: "partition", shape: "by-hand" } },
+    { id: "f2", atMs: 1_200, forMs: 400, fault: { f: "pause", who: "leader" } },
+  ]);
+  expect(faultsIn(dir)).toHaveLength(4);
+  expect(JSON.parse(readFileSync(join(dir, "config.json"), "utf8"))).toMatchObject({
+    nemesis: { faults: ["partition", "pause"], script },
+  });
+});

@@ -1,0 +1,34 @@
+/** Checks during a run (`--fail-fast`), and checks of a file in one pass (`--stream`). */
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+
+const INVALID_RUN = [
+  "run",
+  "--read-from",
+  "any",
+  "--write-quorum",
+  "0",
+  "--workload",
+  "unique-register",
+  "--nemesis",
+  "partition",
+  "--seed",
+  "5",
+];
+
+test("--fail-fast ends at the first violation, reverts the faults, and still checks everything", async () => {
+  const out = freshDir();
+  const run = await kvtest([...INVALID_RUN, "--time-limit", "40", "--fail-fast", "--out", out]);
+  expect(run.exitCode, run.stderr).toBe(1);
+  expect(run.stdout).toMatch(/^INVALID  not linearizable: /);
+  const lines = readFileSync(join(out, "latest", "history.jsonl"), "utf8")
+    .trimEnd()
+    .split("\n");
+  const last = JSON.parse(lines.at(-2) ?? "{}") as { time: number; f: string };
+  expect(last.time / 1e9, "long before the time limit").toBeLessThan(30);
+  expect(last.f, "the replicas are still read").toBe("replicas");
+  expect(listProcesses(out)).toEqual([]);
+});

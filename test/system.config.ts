@@ -1,0 +1,37 @@
+/** `npm run test:system`: real databases, browsers, hosts, containers, faults on real processes, and all random rounds. */
+
+import { defineConfig } from "vitest/config";
+import { UNIT_TESTS } from "./unit.config.js";
+import { SHARED_OPTIONS } from "./vitest.config.js";
+
+const BROKEN_STORES = "test/run/broken-stores.system.ts";
+
+export default defineConfig({
+  test: {
+    // More than two cores: tests with processes often wait.
+    maxWorkers: 3,
+    teardownTimeout: 60_000,
+    projects: [
+      { test: { ...SHARED_OPTIONS, name: "all rounds", include: UNIT_TESTS, env: { ROUNDS: "1" } } },
+      {
+        test: {
+          ...SHARED_OPTIONS,
+          name: "system",
+          include: ["test/**/*.system.ts"],
+          exclude: [BROKEN_STORES],
+          env: { ROUNDS: "1" },
+        },
+      },
+      {
+        // Several clusters at once, most of which wait. After the other tests, which they would slow down.
+        test: {
+          ...SHARED_OPTIONS,
+          name: "broken stores",
+          include: [BROKEN_STORES],
+          maxConcurrency: 5,
+          sequence: { groupOrder: 1 },
+        },
+      },
+    ],
+  },
+});
