@@ -15,7 +15,9 @@ import { SequencerCore } from "./protocol/sequencer.js";
 import { lossyVectorClock, vectorClock, vectorClocks } from "./protocol/vector-clock.js";
 import type { Versioning } from "./protocol/versioning.js";
 
-export function createCore(config: ProtocolConfig, members: Members): Core {
+export function createCore(config: ProtocolConfig, given: Members): Core {
+  // It is for the checkers to find a planted bug.
+  const members = given.bug === undefined ? given : { ...given, invariants: undefined };
   switch (config.mode) {
     case "leader": {
       const { failover } = config;

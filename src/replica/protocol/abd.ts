@@ -47,6 +47,8 @@ interface StorePhase {
   readonly kind: "storing";
   readonly id: number;
   readonly write: boolean;
+  readonly key: string;
+  readonly held: Held;
   readonly reply: Reply;
   readonly storedBy: Set<NodeName>;
 }
@@ -155,6 +157,7 @@ export class AbdCore implements Core {
         this.#store(op, query, now, effects);
         return;
       }
+      this.#assertOnMajority(query.key, best);
       query.answered = true;
       effects.push({ kind: "reply", id: query.id, reply: { ok: true, value: best?.value ?? null } });
     }
@@ -170,12 +173,22 @@ export class AbdCore implements Core {
     const held: Held | null =
       write === null ? best : { version: [(best?.version[0] ?? 0) + 1, this.#members.self], value: write.value };
     if (held === null) return;
+    const { invariants, peers } = this.#members;
+    invariants?.assert(2 * query.held.size > peers.length + 1, "the second phase follows the answers of a majority");
+    invariants?.assert(
+      [...query.held.values(), this.#state.get(key) ?? null].every(
+        (seen) => isGreater(held, seen) || (write === null && same(held, seen)),
+      ),
+      "a write stores a new version, and a read the greatest that it found",
+    );
     this.#keep(key, held, effects);
     const reply: Reply = { ok: true, value: write === null ? held.value : null };
     const store: StorePhase = {
       kind: "storing",
       id,
       write: write !== null,
+      key,
+      held,
       reply,
       storedBy: new Set([this.#members.self]),
     };
@@ -188,7 +201,16 @@ export class AbdCore implements Core {
   #stored(op: number, store: StorePhase, effects: Effect[]): void {
     if (store.storedBy.size < this.#majority) return;
     this.#open.delete(op);
+    this.#assertOnMajority(store.key, store.held);
     effects.push({ kind: "reply", id: store.id, reply: store.reply });
+  }
+
+  #assertOnMajority(key: string, held: Held | null): void {
+    const { invariants, peers } = this.#members;
+    if (invariants === undefined || held === null) return;
+    const nodes = [this, ...invariants.listPeers(AbdCore)];
+    const lacking = nodes.filter((node) => isGreater(held, node.#state.get(key) ?? null));
+    invariants.assert(2 * lacking.length < peers.length + 1, "a majority has the version of a reply, or a later one");
   }
 
   /** Read repair. Not needed for linearizability, but makes the replicas converge. */
@@ -258,6 +280,7 @@ export class AbdCore implements Core {
     const mine = this.#state.get(key) ?? null;
     if (!isGreater(held, mine)) return;
     if (this.#hasBug("abd-no-tie-break") && held.version[0] === mine?.version[0]) return;
+    this.#members.invariants?.assert(held.version[0] >= (mine?.version[0] ?? 0), "a version never decreases (P5)");
     this.#state.set(key, held);
     effects.push({ kind: "persist", entry: { key, held } });
   }

@@ -31,8 +31,10 @@ type Message<State extends Json> =
 
 type Assignment = { readonly key: string; readonly value: Json; readonly context?: Json };
 
-interface Write {
+interface Write<State> {
   readonly id: number;
+  readonly key: string;
+  readonly state: State;
   readonly heldBy: Set<NodeName>;
 }
 
@@ -46,7 +48,7 @@ export class GossipCore<State extends Json> implements Core {
   readonly #delay: ReplicationDelay;
   readonly #incarnation: Incarnation;
   readonly #state = new Map<string, State>();
-  readonly #open: Deadlines<Write>;
+  readonly #open: Deadlines<Write<State>>;
   #sequence = 0;
   #rounds = 0;
 
@@ -161,7 +163,7 @@ export class GossipCore<State extends Json> implements Core {
     for (const peer of this.#members.peers) effects.push(this.#delay.send(peer, message));
     if (op === null) {
       if (!this.#hasBug("gossip-ack-before-fsync")) effects.push({ kind: "reply", id, reply: DONE });
-    } else this.#open.add(op, { id, heldBy: new Set() }, now.nowMs, effects);
+    } else this.#open.add(op, { id, key, state, heldBy: new Set() }, now.nowMs, effects);
   }
 
   #message(from: NodeName, message: Message<State>, effects: Effect[]): void {
@@ -175,6 +177,11 @@ export class GossipCore<State extends Json> implements Core {
         if (write === undefined) break;
         write.heldBy.add(from);
         if (write.heldBy.size < this.#members.peers.length && !this.#hasBug("gossip-ack-after-first-replica")) break;
+        const { invariants } = this.#members;
+        invariants?.assert(
+          invariants.listPeers(GossipCore<State>).every((peer) => peer.#includes(write.key, write.state)),
+          "all replicas have a strong write that is acknowledged",
+        );
         this.#open.delete(message.op);
         effects.push({ kind: "reply", id: write.id, reply: DONE });
         break;
@@ -240,10 +247,20 @@ export class GossipCore<State extends Json> implements Core {
     const takesIt = held === null || this.#hasBug("gossip-last-arrival-wins");
     const merged = takesIt ? state : this.#versioning.merge(held, state);
     if (merged !== held && (held === null || !sameJson(merged, held))) this.#set(key, merged, effects);
+    this.#members.invariants?.assert(this.#includes(key, state), "a replica has what it received (P6)");
+  }
+
+  /** Whether the state adds nothing to that of this replica. Without versions, that cannot be told. */
+  #includes(key: string, state: State): boolean {
+    if (this.#config.versioning === "none") return true;
+    const held = this.#state.get(key);
+    return held !== undefined && sameJson(this.#versioning.merge(held, state), held);
   }
 
   #set(key: string, state: State, effects: Effect[]): void {
+    const before = this.#state.get(key) ?? state;
     this.#state.set(key, state);
+    this.#members.invariants?.assert(this.#includes(key, before), "a state only grows (P5)");
     effects.push({ kind: "persist", entry: { key, state } });
   }
 

@@ -230,6 +230,12 @@ export class LeaderCore implements Core {
   #commit(commit: TransactionCommit, nowMs: number, effects: Effect[]): void {
     const { id, writes, reply } = commit;
     const version = this.#versions.next();
+    const { invariants } = this.#members;
+    invariants?.assert(this.#isLeader, "only a leader writes");
+    invariants?.assert(
+      writes.every(({ key }) => version > this.#versions.versionOf(key)),
+      "a write has a greater version than the one that it replaces",
+    );
     const versions: OrderedVersion[] = [];
     for (const { key, value } of writes) {
       versions.push({ key, version, value, after: this.#versions.versionOf(key) });
@@ -256,8 +262,13 @@ export class LeaderCore implements Core {
       case "replicate": {
         const acks: Ack[] = message.entries.map((entry) => {
           // P5 never-older: an old version is dropped but still acknowledged, because the newer one replaces it.
+          const before = this.#versions.versionOf(entry.key);
           if (this.#versions.store(entry, this.#hasBug("leader-no-version-check")))
             effects.push({ kind: "persist", entry });
+          this.#members.invariants?.assert(
+            this.#versions.versionOf(entry.key) === Math.max(before, entry.version),
+            "a follower keeps the greater version (P5)",
+          );
           return [entry.key, entry.version];
         });
         const answer: LeaderMessage = { kind: "ack", acks };
@@ -300,6 +311,10 @@ export class LeaderCore implements Core {
     const kept = this.#versions.storeGroup(entries);
     // Versions that arrive too early are not acknowledged. So they are sent again if the missing ones never arrive.
     if (kept === null) return;
+    this.#members.invariants?.assert(
+      entries.every(({ key, version }) => this.#versions.versionOf(key) >= version),
+      "a follower has all keys of a transaction (P7)",
+    );
     persistVersions(kept, effects);
     const answer: LeaderMessage = { kind: "ack", acks: entries.map(({ key, version }) => [key, version]) };
     effects.push({ kind: "send", to: from, message: answer });
@@ -320,6 +335,12 @@ export class LeaderCore implements Core {
       if (write.version > version) continue;
       write.ackedBy.add(from);
       if (write.ackedBy.size < this.#config.writeQuorum) continue;
+      const { invariants, peers } = this.#members;
+      invariants?.assert(
+        invariants.listPeers(LeaderCore).filter((peer) => peer.#versions.versionOf(key) < write.version).length <=
+          peers.length - this.#config.writeQuorum,
+        "a write quorum has an acknowledged write, or a later one",
+      );
       this.#forget(write);
       effects.push({ kind: "reply", id: write.id, reply: write.reply });
     }

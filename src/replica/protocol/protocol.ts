@@ -6,6 +6,7 @@
  */
 
 import type { Json, NodeName, Reply, Request } from "./wire.js";
+import type { Invariants } from "./invariants.js";
 import type { BugName } from "./planted-bugs.js";
 
 /** The times that come with every input. */
@@ -63,4 +64,6 @@ export interface Members {
   readonly previousStarts?: number;
   /** The planted bug of this node; absent: none. */
   readonly bug?: BugName;
+  /** Absent: they are not checked. */
+  readonly invariants?: Invariants;
 }

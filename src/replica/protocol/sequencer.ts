@@ -190,6 +190,15 @@ export class SequencerCore implements Core {
 
   /** Persists and applies the next entry, and informs the node whose client waits for it. */
   #apply(entry: OrderedEntry, effects: Effect[]): void {
+    const { invariants } = this.#members;
+    invariants?.assert(!this.#log.has(entry.origin, entry.op), "a write has one position");
+    invariants?.assert(
+      invariants.listPeers(SequencerCore).every((peer) => {
+        const [theirs] = peer.#log.entriesAfter(this.#log.applied, 1);
+        return theirs === undefined ? !peer.#isSequencer : theirs.origin === entry.origin && theirs.op === entry.op;
+      }),
+      "all replicas apply the sequencer's order",
+    );
     effects.push({ kind: "persist", entry });
     const result = this.#log.append(entry);
     const { origin, op } = entry;
@@ -212,6 +221,12 @@ export class SequencerCore implements Core {
     const needed = this.#hasBug("sequencer-ack-before-quorum") ? 1 : this.#config.writeQuorum;
     if (write.result === null || write.storedBy.size < needed) return;
     this.#open.delete(op);
+    const { invariants, self, peers } = this.#members;
+    invariants?.assert(
+      invariants.listPeers(SequencerCore).filter((peer) => !peer.#log.has(self, op)).length <=
+        peers.length + 1 - this.#config.writeQuorum,
+      "a write quorum has an acknowledged write",
+    );
     effects.push({ kind: "reply", id: write.id, reply: write.result });
   }
 

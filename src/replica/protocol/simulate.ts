@@ -11,6 +11,7 @@ import type { Json, NodeName, Reply, Request } from "./wire.js";
 import { draw } from "../../../checker/base/random.js";
 import type { Core, Effect, Input, Members, Now } from "./protocol.js";
 import { EventQueue } from "./event-queue.js";
+import type { Invariants } from "./invariants.js";
 import { SimulatedLinks } from "./simulated-links.js";
 
 /** A uniform distribution between two bounds, ms. */
@@ -92,6 +93,7 @@ export class Simulation {
   readonly links = new SimulatedLinks();
   readonly #pendingRequests = new Map<number, PendingRequest>();
   #losesMessages = true;
+  #hasWipedDisk = false;
   #measured: { readonly message: Json; readonly bytes: number } = { message: null, bytes: 4 };
   #nowMs = 0;
   #draws = 0;
@@ -166,7 +168,8 @@ export class Simulation {
     if (node.core !== null) return;
     const others = this.#options.nodes.filter((other) => other !== name);
     const { createCore, seed } = this.#options;
-    node.core = createCore({ self: name, peers: others, seed, previousStarts: node.incarnation++ });
+    const invariants = this.#createInvariants(name, others);
+    node.core = createCore({ self: name, peers: others, seed, previousStarts: node.incarnation++, invariants });
     this.#step(node, { kind: "start", entries: node.durable.map(parse), ...this.#now(node) });
     const { incarnation } = node;
     for (const peer of others) {
@@ -245,6 +248,7 @@ export class Simulation {
     const { durable } = this.#node(name);
     const bytes = durable.reduce((sum, entry) => sum + entry.length, 0);
     durable.length = 0;
+    this.#hasWipedDisk = true;
     return bytes;
   }
 
@@ -271,6 +275,19 @@ export class Simulation {
   /** Disables random message loss from now on. */
   stopMessageLoss(): void {
     this.#losesMessages = false;
+  }
+
+  #createInvariants(name: NodeName, others: readonly NodeName[]): Invariants {
+    const peers = others.map((other) => this.#node(other));
+    return {
+      assert: (holds, invariant) => {
+        if (holds || this.#hasWipedDisk) return;
+        const when = `at ${this.#nowMs.toFixed(3)} ms with seed ${this.#options.seed}`;
+        throw new Error(`${name} violates an invariant ${when}: ${invariant}`);
+      },
+      listPeers: <T>(type: abstract new (...args: never[]) => T) =>
+        peers.map(({ core }) => core).filter((core): core is Core & T => core instanceof type),
+    };
   }
 
   #node(name: NodeName): SimulatedNode {

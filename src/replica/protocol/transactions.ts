@@ -8,6 +8,7 @@
  */
 
 import type { DoneMicroOp, Isolation, Json, MicroOp, Reply } from "./wire.js";
+import { sameJson } from "../../../checker/base/json.js";
 import { draw } from "../../../checker/base/random.js";
 import { Locks, type LocksChanged } from "./locks.js";
 import { isReadThenWrite, isWrite, runMicroOp } from "./micro-op.js";
@@ -52,6 +53,8 @@ interface Transaction {
   found: { readonly value: Json } | null;
   /** Original values of keys that others have replaced since it started. */
   readonly replaced: Map<string, Json>;
+  /** Only for the assertions: the committed values that it must see, from its snapshot or its first reads. */
+  readonly expected: Map<string, Json>;
   /** When its next step is due. Undefined while it waits for a lock. */
   dueMs: number;
 }
@@ -108,8 +111,10 @@ export class Transactions {
       written: new Map(),
       found: null,
       replaced: new Map(),
+      expected: new Map(),
       dueMs: nowMs,
     };
+    if (this.#options.isolation === "snapshot") for (const [, key] of ops) this.#expect(txn, key);
     this.#active.add(txn);
     this.#step(txn, { nowMs, effects });
     this.#arm({ nowMs, effects });
@@ -150,6 +155,7 @@ export class Transactions {
   }
 
   #step(txn: Transaction, step: Step): void {
+    this.#options.members.invariants?.assert(this.#active.has(txn), "a transaction takes no step after its end");
     const op = txn.ops[txn.done.length];
     if (op === undefined) {
       this.#commit(txn, step);
@@ -160,6 +166,7 @@ export class Transactions {
     // prevent it.
     const writes = isWrite(op) && (txn.found !== null || !isReadThenWrite(op));
     if (!this.#lock(txn, key, writes, step)) return;
+    if (this.#options.isolation === "serializable") this.#expect(txn, key);
     if (!writes && isWrite(op)) {
       txn.found = { value: this.#read(txn, key) };
       this.#schedule(txn, step);
@@ -167,6 +174,10 @@ export class Transactions {
     }
     const seen = txn.found === null ? this.#read(txn, key) : txn.found.value;
     txn.found = null;
+    this.#options.members.invariants?.assert(
+      txn.written.has(key) || !txn.expected.has(key) || sameJson(seen, txn.expected.get(key)!),
+      "a transaction sees one committed value of a key",
+    );
     const ran = runMicroOp(op, seen);
     if (!ran.ok) {
       this.#end(txn, refusal("mismatch", ran.why), step);
@@ -175,6 +186,11 @@ export class Transactions {
     if (ran.write !== null) txn.written.set(key, ran.write.value);
     txn.done.push(ran.done);
     this.#schedule(txn, step);
+  }
+
+  #expect({ expected }: Transaction, key: string): void {
+    if (this.#options.members.invariants !== undefined && !expected.has(key))
+      expected.set(key, this.#options.read(key));
   }
 
   /** Returns false if the transaction must wait. It repeats this step when it has the lock. */
@@ -203,6 +219,17 @@ export class Transactions {
       this.#end(txn, refusal("conflict", `${taken} was written since the transaction began`), step);
       return;
     }
+    const { members, isolation, read } = this.#options;
+    members.invariants?.assert(
+      [...txn.expected].every(
+        ([key, value]) => (isolation === "snapshot" && !txn.written.has(key)) || sameJson(read(key), value),
+      ),
+      "what a transaction writes, and if it is serializable what it read, has not changed when it commits",
+    );
+    members.invariants?.assert(
+      isolation === "snapshot" || [...txn.written.keys()].every((key) => this.#locks.exclusiveHolder(key) === txn),
+      "a transaction holds the locks of its writes until it commits",
+    );
     const reply: Reply = { ok: true, value: txn.done };
     if (txn.written.size === 0) this.#end(txn, reply, step);
     else {

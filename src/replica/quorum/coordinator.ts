@@ -119,7 +119,12 @@ export class Coordinator<State extends Json> {
     const replicas = uniteGroups(groups);
     const standIn = replicas.includes(members.self) ? null : replicas[0]!;
     const state = config.tombstones === false && write.delete === true ? null : this.#next(write, now, effects);
+    const before = this.#context.store.getWithHints(key);
     this.#keep(key, state, standIn, effects);
+    members.invariants?.assert(
+      state === null || [before, state].every((one) => this.#includes(this.#context.store.getWithHints(key), one)),
+      "a coordinator keeps its write and loses nothing by it (P5)",
+    );
     const open: PendingWrite<State> = {
       kind: "write",
       requester,
@@ -176,6 +181,7 @@ export class Coordinator<State extends Json> {
   #stored(op: number, write: PendingWrite<State>, effects: Effect[]): void {
     const missing = this.#context.hasBug("quorum-write-quorum-off-by-one") ? 1 : 0;
     if (!isReached(write.quorums, write.storedFor, missing)) return;
+    this.#assertQuorums(write, write.storedFor);
     if (!write.answered) sendReply(write.requester, OK_REPLY, effects);
     write.answered = true;
     if (!this.#tracksMissing || write.storedFor.size === write.replicas.length) this.#pending.delete(op);
@@ -224,6 +230,11 @@ export class Coordinator<State extends Json> {
     const { versioning, config } = this.#context;
     if (!isReached(read.quorums, read.answeredFor)) return;
     if (!read.answered) {
+      this.#assertQuorums(read, read.answeredFor);
+      this.#context.members.invariants?.assert(
+        [...read.states.values()].every((state) => this.#includes(read.merged, state)),
+        "a read merges all answers (P6)",
+      );
       read.answered = true;
       const { next } = read;
       const found = versioning.read(read.merged);
@@ -237,6 +248,24 @@ export class Coordinator<State extends Json> {
     }
     if (config.readRepair) this.#repair(read, effects);
     if (!config.readRepair || read.replicas.every((node) => read.states.has(node))) this.#pending.delete(op);
+  }
+
+  #assertQuorums({ quorums, replicas }: PendingRead<State> | PendingWrite<State>, done: ReadonlySet<NodeName>): void {
+    const { invariants } = this.#context.members;
+    invariants?.assert(
+      [...done].every((node) => replicas.includes(node)),
+      "only replicas of the key count for a quorum",
+    );
+    invariants?.assert(
+      quorums.every(({ nodes, needed }) => [...done].filter((node) => nodes.includes(node)).length >= needed),
+      "a reply follows the answers of every quorum",
+    );
+  }
+
+  /** Whether `part` adds nothing to `whole`. That cannot be told of vector clocks that are pruned. */
+  #includes(whole: State | null, part: State | null): boolean {
+    const { config, store } = this.#context;
+    return typeof config.versionsMax === "number" || sameJson(store.join(whole, part), whole);
   }
 
   /** Sends the merged state to every replica whose answer lacked part of it. */

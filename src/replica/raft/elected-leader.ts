@@ -12,6 +12,7 @@
 
 import type { Json, LeaderConfig, MicroOp, Reply, Request } from "../protocol/wire.js";
 import { sameJson } from "../../../checker/base/json.js";
+import type { Invariants } from "../protocol/invariants.js";
 import { Deadlines } from "../protocol/deadlines.js";
 import type { Core, Effect, Input, Members, Now } from "../protocol/protocol.js";
 import { type TransactionCommit, Transactions } from "../protocol/transactions.js";
@@ -37,6 +38,12 @@ export class ElectedLeaderCore implements Core {
     this.#members = members;
     const { leader: firstLeader, failover, writeQuorum, replicationDelayMs, quorumTimeoutMs } = config;
     this.#promotions = new Deadlines("promotion", quorumTimeoutMs);
+    const outer = members.invariants;
+    // The peers of its Raft core are the Raft cores in its peers.
+    const invariants: Invariants | undefined = outer && {
+      ...outer,
+      listPeers: <T>() => outer.listPeers(ElectedLeaderCore).map((peer) => peer.#raft as T),
+    };
     this.#raft = new RaftCore(
       {
         mode: "raft",
@@ -49,7 +56,7 @@ export class ElectedLeaderCore implements Core {
         replicationDelayMs,
         quorumTimeoutMs,
       },
-      members,
+      { ...members, invariants },
       { firstLeader, manual: failover === "manual", writeQuorum },
     );
   }

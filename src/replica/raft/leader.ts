@@ -89,6 +89,11 @@ export class RaftLeader {
     this.#advance(context);
   }
 
+  /** The index up to which the follower has acknowledged the log. */
+  matchOf(name: NodeName): number {
+    return this.#followers.get(name)!.match;
+  }
+
   /** Whether a majority answered recently. If not, another leader may exist, and this one must step down. */
   hasMajority({ nowMs }: Now): boolean {
     const sinceMs = nowMs - this.#options.config.electionTimeoutMs[1];
@@ -257,6 +262,12 @@ export class RaftLeader {
   }
 
   #commit(index: number, context: StepContext): void {
+    const { invariants } = this.#options.members;
+    invariants?.assert(this.#state.entries.termOf(index) === this.#state.term, "a leader commits in its own term (R3)");
+    invariants?.assert(
+      this.#isMajority(({ match }) => match >= index),
+      "a majority has stored a committed entry",
+    );
     this.#state.commitTo(index, context.effects, (entry, reply) => {
       const key = this.#writes.get(entry.index);
       if (key === undefined) return;
@@ -281,6 +292,12 @@ export class RaftLeader {
       else if (pending.round <= this.#confirmed && pending.read.index <= this.#state.commit) {
         this.#pending.delete(key);
         this.#reads.delete(key);
+        const { invariants } = this.#options.members;
+        invariants?.assert(this.#knowsCommit(), "a read follows a commit in the leader's term (R4)");
+        invariants?.assert(
+          this.#isMajority((follower) => follower.round >= pending.round),
+          "a majority has confirmed the leader since a read began",
+        );
         context.effects.push({ kind: "reply", id: pending.id, reply: pending.read.reply() });
       } else waits ||= pending.round > this.#confirmed;
     }
@@ -315,6 +332,10 @@ export class RaftLeader {
     const { id, change, from } = pending;
     const joining = change.kind === "add" ? this.#followers.get(change.node) : undefined;
     if (!isFree || (joining !== undefined && joining.match < from)) return;
+    this.#options.members.invariants?.assert(
+      entries.votersIndex <= commit && entries.termOf(commit) === this.#state.term,
+      "voters change after the previous change and an entry of this term are committed (R5)",
+    );
     const voters = changed(entries.voters, change);
     const { index } = this.#state.append({ op: "voters", voters }, context.effects);
     // The same key keeps the deadline.
@@ -346,6 +367,13 @@ export class RaftLeader {
 
   #majority(own: number, of: (follower: Follower) => number): number {
     return this.#followers.reachedByMajority(this.#state.entries.voters, own, of);
+  }
+
+  /** Counts without `#majority`, which the assertions check. */
+  #isMajority(includes: (follower: Follower) => boolean): boolean {
+    const { voters } = this.#state.entries;
+    const { self } = this.#options.members;
+    return 2 * voters.filter((name) => name === self || includes(this.#followers.get(name)!)).length > voters.length;
   }
 
   /** Returns its key in `#pending`. */

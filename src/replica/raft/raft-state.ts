@@ -6,6 +6,7 @@
 import type { Json, NodeName, Reply } from "../protocol/wire.js";
 import type { RaftBugChecker } from "../protocol/planted-bugs.js";
 import { isArray, isCount, isObject } from "../../../checker/base/json.js";
+import type { Invariants } from "../protocol/invariants.js";
 import type { Effect } from "../protocol/protocol.js";
 import { RaftLog } from "./raft-log.js";
 import { StateMachine } from "./state-machine.js";
@@ -16,6 +17,7 @@ export interface RaftStateOptions {
   /** Number of committed entries between two snapshots. */
   readonly snapshotEvery: number;
   readonly hasBug: RaftBugChecker;
+  readonly invariants?: Invariants;
 }
 
 /** Fraction of `snapshotEvery` that stays in the log after a snapshot, for followers that lag a little. */
@@ -77,6 +79,9 @@ export class RaftState {
    * R1 one-vote: persists the term and vote before they take effect, so no node votes twice in a term after a crash.
    */
   setTermAndVote(term: number, vote: NodeName | null, effects: Effect[]): void {
+    const { invariants } = this.#options;
+    invariants?.assert(term >= this.#term, "the term never decreases");
+    invariants?.assert(term > this.#term || this.#vote === null, "a node votes once in a term (R1)");
     this.#term = term;
     this.#vote = vote;
     const record = this.#promised();
@@ -102,6 +107,11 @@ export class RaftState {
   }
 
   #put(entry: RaftEntry, effects: Effect[]): void {
+    const { invariants } = this.#options;
+    invariants?.assert(entry.index > this.#commit, "a committed entry is never replaced");
+    invariants?.assert(entry.index <= this.entries.lastIndex + 1, "the log has no gaps");
+    invariants?.assert(entry.term !== this.entries.termOf(entry.index), "only a conflict truncates the log");
+    invariants?.assert(entry.term >= this.entries.termOf(entry.index - 1)!, "the terms in the log never decrease");
     this.entries.append(entry);
     effects.push({ kind: "persist", entry });
   }
@@ -154,11 +164,16 @@ export class RaftState {
     this.#restore(snapshot);
     this.entries.reset(snapshot, snapshot);
     for (const entry of rest) this.entries.append(entry);
+    this.#options.invariants?.assert(
+      (this.entries.termOf(snapshot.index + 1) ?? snapshot.term) >= snapshot.term,
+      "no entry that contradicts a snapshot is kept",
+    );
     this.#compact(effects);
     return true;
   }
 
   #restore(snapshot: RaftSnapshot): void {
+    this.#options.invariants?.assert(snapshot.index >= this.#commit, "the commit index never decreases");
     this.#snapshot = snapshot;
     this.stateMachine.decode(snapshot.state);
     this.#commit = snapshot.index;
@@ -170,7 +185,16 @@ export class RaftState {
     const promised = this.#options.hasBug("compaction-loses-vote") ? null : this.#promised();
     const head: Json = { snapshot: this.#snapshot, base: [baseIndex, baseTerm] };
     const entries: Json[] = [...(promised === null ? [] : [promised]), head, ...this.entries.from(baseIndex + 1)];
+    this.#options.invariants?.assert(this.#isRecoveredFrom(entries), "a compacted log restores the whole state");
     effects.push({ kind: "compact", entries });
+  }
+
+  #isRecoveredFrom(records: readonly Json[]): boolean {
+    const recovered = new RaftState(this.#options);
+    recovered.recover(records);
+    const summarize = ({ term, vote, commit, entries, stateMachine }: RaftState): string =>
+      JSON.stringify([term, vote, commit, entries.lastIndex, entries.lastTerm, entries.voters, stateMachine.encode()]);
+    return summarize(recovered) === summarize(this);
   }
 
   #promised(): Json {

@@ -12,6 +12,7 @@ import { type RaftBugChecker, raftBugChecker } from "../protocol/planted-bugs.js
 import { ReplicationDelay } from "../protocol/delay.js";
 import { draw } from "../../../checker/base/random.js";
 import type { Core, Effect, Input, Members } from "../protocol/protocol.js";
+import { assertSafety } from "./assert-safety.js";
 import { DEADLINE_TIMER, isReadOnly, RaftLeader, type StepContext } from "./leader.js";
 import { type RaftAppend, isRaftMessage, type RaftMessage } from "./message.js";
 import { RaftState } from "./raft-state.js";
@@ -61,7 +62,12 @@ export class RaftCore implements Core {
     this.#hasBug = raftBugChecker(members, options === null ? "raft" : "leader");
     this.#delay = new ReplicationDelay(config.replicationDelayMs, members);
     const voters = config.voters ?? [members.self, ...members.peers].toSorted();
-    this.#state = new RaftState({ voters, snapshotEvery: config.snapshotEvery, hasBug: this.#hasBug });
+    const { invariants } = members;
+    this.#state = new RaftState({ voters, snapshotEvery: config.snapshotEvery, hasBug: this.#hasBug, invariants });
+  }
+
+  get name(): NodeName {
+    return this.#members.self;
   }
 
   /** The leadership of this node; null: it does not lead. */
@@ -99,6 +105,8 @@ export class RaftCore implements Core {
         break;
     }
     this.#stepDownIfRemoved(context);
+    const { invariants } = this.#members;
+    if (invariants !== undefined) assertSafety(this, invariants.listPeers(RaftCore), invariants);
     return this.#hasBug("ack-before-fsync") ? sendBeforePersist(effects) : effects;
   }
 
@@ -278,6 +286,10 @@ export class RaftCore implements Core {
       if (this.#state.vote === null) this.#state.setTermAndVote(term, from, context.effects);
       this.#restartElectionTimer(context);
     }
+    this.#members.invariants?.assert(
+      !granted || pre || (this.#state.term === term && this.#state.vote === from),
+      "a vote that is granted is the recorded one (R1)",
+    );
     const answer: RaftMessage = { kind: "voted", term: this.#state.term, requestTerm: term, pre, granted };
     context.effects.push({ kind: "send", to: from, message: answer });
   }
@@ -323,6 +335,11 @@ export class RaftCore implements Core {
   }
 
   #becomeLeader(context: StepContext): void {
+    const { voters } = this.#state.entries;
+    this.#members.invariants?.assert(
+      this.#role === "candidate" && 2 * voters.filter((name) => !this.#votes.has(name)).length < voters.length,
+      "only a candidate with the votes of a majority leads",
+    );
     this.#role = "leader";
     this.#leader = this.#members.self;
     this.#leaderState = new RaftLeader(
@@ -391,6 +408,7 @@ export class RaftCore implements Core {
       this.#replyToAppend(from, message, false, nextIndex, context);
       return;
     }
+    this.#members.invariants?.assert(this.#leaderState === null, "a leader only appends to its log");
     this.#state.merge(entries, context.effects);
     const lastIndex = prevIndex + entries.length;
     this.#state.commitTo(Math.min(commit, lastIndex), context.effects, () => undefined);

@@ -3,7 +3,9 @@
  * timers and restarts come in any order. Clients see only a few of these violations, and much later.
  */
 
+import assert from "node:assert";
 import { expect, test } from "vitest";
+import type { Invariants } from "../../../src/replica/protocol/invariants.js";
 import type { BugName } from "../../../src/replica/protocol/planted-bugs.js";
 import type { Input } from "../../../src/replica/protocol/protocol.js";
 import type { Json, RaftConfig } from "../../../src/replica/protocol/wire.js";
@@ -31,8 +33,14 @@ class Cluster {
 
   constructor(config: RaftConfig, nodes: number, bug: BugName | undefined) {
     this.names = Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
-    this.#create = (self) =>
-      new RaftCore(config, { self, peers: this.names.filter((name) => name !== self), seed: 1, bug });
+    this.#create = (self) => {
+      const peers = this.names.filter((name) => name !== self);
+      const invariants: Invariants = {
+        assert: (holds, invariant) => assert(holds, invariant),
+        listPeers: <T>() => peers.flatMap((peer) => this.cores.get(peer) ?? []) as T[],
+      };
+      return new RaftCore(config, { self, peers, seed: 1, ...(bug === undefined ? { invariants } : { bug }) });
+    };
     for (const name of this.names) this.restart(name);
   }
 

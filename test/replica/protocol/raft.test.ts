@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import type { BugName } from "../../../src/replica/protocol/planted-bugs.js";
 import type { Effect } from "../../../src/replica/protocol/protocol.js";
 import type { Json } from "../../../src/replica/protocol/wire.js";
+import { RaftState } from "../../../src/replica/raft/raft-state.js";
 import { SingleNode, raftConfig, replies, sentTo } from "./single-node.js";
 
 function createNode(
@@ -292,4 +293,12 @@ test.each([
   const node = createCandidate();
   node.receive("n2", { ...VOTED, term: 5, pre, granted });
   expect(healthOf(node)).toMatchObject({ term });
+});
+
+test("a snapshot that contradicts the log replaces all of it", () => {
+  const state = new RaftState({ voters: ["n1", "n2", "n3"], snapshotEvery: 100, hasBug: () => false });
+  state.setTermAndVote(1, null, []);
+  for (let i = 0; i < 3; i++) state.append({ op: "noop" }, []);
+  state.install({ ...state.snapshot, index: 2, term: 2 }, []);
+  expect([state.entries.lastIndex, state.entries.lastTerm]).toEqual([2, 2]);
 });

@@ -1,0 +1,44 @@
+/** Simulations check the assertions of the protocols. */
+
+import { expect, test } from "vitest";
+import { createCore } from "../../../src/replica/create-core.js";
+import type { Core, Members } from "../../../src/replica/protocol/protocol.js";
+import { Simulation } from "../../../src/replica/protocol/simulate.js";
+import type { ProtocolConfig } from "../../../src/replica/protocol/wire.js";
+import { abdConfig, gossipConfig, leaderConfig, raftConfig, sequencerConfig } from "./single-node.js";
+
+const NODES = ["n1", "n2", "n3"];
+
+/** The followers answer from a second core, so that the one which their peers inspect never has anything. */
+function simulateForgetful(protocol: ProtocolConfig, prepare: (sim: Simulation) => void = () => undefined): void {
+  const createForgetful = (members: Members): Core => {
+    const core = createCore(protocol, members);
+    if (members.self === "n1") return core;
+    const other = createCore(protocol, members);
+    core.step = (input) => other.step(input);
+    return core;
+  };
+  const network = { latencyMs: [1, 2], lossRate: 0, duplicateRate: 0, diskMs: [1, 2], clockSkewMs: 0 } as const;
+  const sim = new Simulation({ seed: 1, nodes: NODES, createCore: createForgetful, ...network });
+  prepare(sim);
+  sim.runUntil(2000);
+  sim.request("n1", { op: "write", key: "k", value: 1 }, () => undefined);
+  sim.runUntil(4000);
+}
+
+const LEADER = leaderConfig({ writeQuorum: 1 });
+
+test.each<[string, ProtocolConfig]>([
+  ["leader", LEADER],
+  ["leader with failover", leaderConfig({ writeQuorum: 1, failover: "fenced" })],
+  ["raft", raftConfig({ voters: ["n1"] })],
+  ["abd", abdConfig()],
+  ["sequencer", sequencerConfig({ writeQuorum: 2 })],
+  ["gossip", gossipConfig({ propagation: "strong", versioning: "timestamp" })],
+])("%s: a simulation stops if nodes lack what they acknowledged", (_, protocol) => {
+  expect(() => simulateForgetful(protocol)).toThrow(/^n\d violates an invariant at [\d.]+ ms with seed 1: /);
+});
+
+test("after a disk was wiped, a simulation continues", () => {
+  expect(() => simulateForgetful(LEADER, (sim) => sim.wipe("n3"))).not.toThrow();
+});
