@@ -269,7 +269,10 @@ function createClient(open: () => Promise<RedisConnection>, { reads, wait }: Set
   const readCommand = (key: string) => (reads === "any" ? ["GET", key] : ["GETEX", key, "PERSIST"]);
   const awaitReplicas = async (): Promise<void> => {
     if (wait === "0" || wait === undefined) return;
-    const confirmed = await send("WAIT", wait, WAIT_TIMEOUT_MS);
+    const confirmed = await send("WAIT", wait, WAIT_TIMEOUT_MS).catch((error: unknown) => {
+      // Not a DefiniteError, even if WAIT was refused: the write has happened.
+      throw new Error(`no replica confirmed the write: ${String(error)}`, { cause: error });
+    });
     if (Number(confirmed) < Number(wait))
       throw new Error(`${String(confirmed)} of ${wait} replicas confirmed the write`);
   };
