@@ -65,6 +65,20 @@ describe("a client program", () => {
     await expect(odd.write?.("k", 1, options)).rejects.toThrow("invalid result of the client program: [1]");
   });
 
+  test("leaves the outcome unknown if it is closed before it answers, or answers with another type", async () => {
+    const silent = await clientOf("Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)");
+    const written = silent.write?.("k", 1, options);
+    silent.close?.();
+    await expect(written).rejects.toMatchObject({ name: "Error" });
+    const odd = await clientOf(`{ type: "error", error: "conflict" }`);
+    await expect(odd.write?.("k", 1, options)).rejects.toMatchObject({ name: "Error" });
+  });
+
+  test("fails an operation if it was not started", async () => {
+    const client = createProgramClient({ command: "no-such-client" }, { host: "127.0.0.1", port: 7 });
+    await expect(client.write?.("k", 1, options)).rejects.toMatchObject({ error: "unreachable" });
+  });
+
   test("is named in the error if it is not installed", async () => {
     const client = createProgramClient({ command: "no-such-client" }, { host: "127.0.0.1", port: 7 });
     await expect(client.connect?.()).rejects.toThrow("no-such-client");
