@@ -220,7 +220,12 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
   }
   const destroyed = findDestruction(history, options);
   const excused = verdicts.filter(
-    ({ status, checker }) => destroyed !== undefined && status === "invalid" && claims.includes(checker),
+    ({ status, checker, witness }) =>
+      destroyed !== undefined &&
+      status === "invalid" &&
+      claims.includes(checker) &&
+      // The witness of a crash is its event.
+      !(checker === "survived" && witness.some((index) => index < destroyed.index)),
   );
   if (destroyed !== undefined && excused.length > 0) {
     for (const { checker } of excused) claims.splice(claims.indexOf(checker), 1);
@@ -258,10 +263,11 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
 
 /** A power failure destroys nothing that was synced. */
 const findDestruction = ({ faults }: History, { unpromised = [], claims }: JudgeOptions) =>
-  faults.find(({ f, phase, value }) => {
+  faults.find(({ f, fault, phase, value }) => {
     if (phase !== "begin" || claims.length === 0 || !unpromised.some((kind) => kind === f)) return false;
-    const { nothing, damage } = isObject(value) ? value : {};
-    return nothing === undefined && !(isObject(damage) && damage["kind"] === "lose-unsynced");
+    const { damage } = isObject(value) ? value : {};
+    const isDone = !faults.some((event) => event.fault === fault && isObject(event.value) && "nothing" in event.value);
+    return isDone && !(isObject(damage) && damage["kind"] === "lose-unsynced");
   });
 
 /** A checker in JavaScript may return anything, and only "valid" may count as a pass. */

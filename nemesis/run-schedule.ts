@@ -17,6 +17,7 @@ import { errorMessage } from "../checker/base/text.js";
 /**
  * Each fault has a begin and an end event. `value` at begin: what is actually done, with `after` if it followed its event; at
  * end: `{ effective, evidence }`, plus `errors` if the undo failed. A fault that stops nodes begins before it sends the signal.
+ * `nothing` says why a fault was not done: at begin, or at end if that turned out later, as for damage that finds no file.
  */
 export interface ScheduleEvent {
   /** Id of the scheduled fault. */
@@ -130,9 +131,10 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
       if (!hasBegun) emit({ id, f, phase: "begin", value: { ...value, ...(hasFollowed && after && { after }) } });
       hasBegun = true;
     };
-    const reject = (why: string): FaultOutcome => {
+    const reject = (why: string, mayHaveChanged = false): FaultOutcome => {
+      const isLate = hasBegun && !mayHaveChanged;
       begin({ nothing: why });
-      emit({ id, f, phase: "end", value: { effective: false, evidence: why } });
+      emit({ id, f, phase: "end", value: { effective: false, evidence: why, ...(isLate && { nothing: why }) } });
       return notBegun(why);
     };
     if (!(await sleepUntil(startMs + atMs, ended, time))) return notBegun("the run ended before the fault began");
@@ -154,7 +156,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
     const injected = await injector.inject(fault, begin);
     if (injected.kind !== "done") {
       if (injected.kind === "failed") errors.push(`${id} ${f}: ${injected.why}`);
-      return reject(`${injected.kind}: ${injected.why}`);
+      return reject(`${injected.kind}: ${injected.why}`, injected.kind === "failed");
     }
     begin(injected.value);
     await sleepUntil(beganMs + forMs, ended, time);
