@@ -141,3 +141,24 @@ test.runIf(process.platform === "linux").each([
     await guardian.close();
   }
 });
+
+test.each([
+  [{}, false],
+  [{ mayExit: { codes: [2], log: "fenced" } }, true],
+  [{ mayExit: { codes: [3], log: "fenced" } }, false],
+  [{ mayExit: { codes: [2], log: "other" } }, false],
+  [{ mayExit: { codes: [3] }, restart: true }, false],
+])("whether the definition %j allows a node to log that it is fenced and exit with code 2: %s", async (rule, may) => {
+  const dir = freshDir();
+  const guardian = new Guardian(dir);
+  const launch = () => ({ command: "sh", args: ["-c", "echo fenced >&2; exit 2"] });
+  const node = createNode({ ...PROMPT, launch, describeNode: () => rule }, dir, guardian);
+  const allowed = new Set<boolean>();
+  node.onUnexpectedExit = (exit) => void allowed.add(exit.allowed !== null);
+  // An allowance that has ended must not count.
+  node.allowExit("its disk failed", 0);
+  await node.start().catch(() => null);
+  await node.kill();
+  await guardian.close();
+  expect([...allowed]).toEqual([may]);
+});

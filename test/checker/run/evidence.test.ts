@@ -144,6 +144,106 @@ test("if nothing is expected, the verdict is unknown and says what was observed"
   );
 });
 
+/** A fault with these values in its two events. */
+const inject = (f: string, begin: Line = {}, end: Line = { effective: true }): readonly Line[] => [
+  { ...fault("f2", "begin", f)[0], value: begin },
+  { ...fault("f2", "end", f)[0], value: end },
+];
+const STALE = call("n1", "read", null);
+const UNPROMISED = { unpromised: ["damage"], allowVacuous: true } as const;
+
+test("a violation after damage that the database does not promise to survive is unknown, and never valid", () => {
+  const during = [...inject("damage", { damage: { kind: "flip" } }), ...STALE];
+  expect(judge({ during }, UNPROMISED)).toMatch(/^unknown: .*fault f2 \(damage\) changed files.*not linearizable/);
+  expect(judge({ during })).toMatch(/^invalid/);
+});
+
+test.each<[string, readonly Line[]]>([
+  ["damage that was never done", inject("damage", { nothing: "failed: no such file" }, { effective: false })],
+  ["a power failure", inject("damage", { damage: { kind: "lose-unsynced" } })],
+  ["a fault that the database promises to survive", inject("wipe")],
+  ["a kill", inject("kill")],
+])("%s excuses no violation", (_, lines) => {
+  expect(judge({ during: [...lines, ...STALE] }, UNPROMISED)).toMatch(/^invalid: not linearizable/);
+});
+
+test("damage excuses neither an earlier crash nor what a checker of the user finds", () => {
+  expect(judge({ during: [...exit(), ...inject("damage")] }, UNPROMISED)).toMatch(/^invalid: n2 exited by itself/);
+  const checkers = [{ name: "mine", check: () => ({ status: "invalid", because: "no" }) as const }];
+  expect(judge({ during: inject("damage") }, { ...UNPROMISED, checkers })).toBe("invalid: mine: no");
+});
+
+test("allowing vacuous runs hides neither a violation nor a crash, and passes no history without operations", () => {
+  expect(judge({ during: STALE }, { allowVacuous: true })).toMatch(/^invalid/);
+  expect(judge({ during: exit() }, { allowVacuous: true })).toMatch(/^invalid/);
+  const nothing = Object.fromEntries(Object.keys(COMPLETE).map((part) => [part, []]));
+  expect(judge({ ...nothing, during: inject("kill") }, { allowVacuous: true })).toMatch(/^unknown/);
+});
+
+test("a checker of the user replaces only the claim of its name, and no evidence", () => {
+  const accept = (name: string) => ({ checkers: [{ name, check: () => ({ status: "valid", because: "" }) as const }] });
+  expect(judge({ during: STALE }, accept("linearizable"))).toMatch(/^valid/);
+  expect(judge({ during: STALE }, accept("fresh"))).toMatch(/^invalid/);
+  expect(judge({ during: exit() }, accept("survived"))).toMatch(/^invalid/);
+  expect(judge({ reads: [] }, accept("completed"))).toMatch(/^unknown/);
+  expect(judge({ during: [] }, accept("not-vacuous"))).toMatch(/^unknown/);
+});
+
+test("a claim is checked even if it is not among the informational checks, and is unknown without a checker", () => {
+  expect(judge({ during: STALE }, { informational: [] })).toMatch(/^invalid/);
+  expect(judge({}, { claims: ["linearizable", "bank"] })).toMatch(/^unknown: .*no checker for registers/);
+});
+
+test("a suspicion of the client does not change the verdict", () => {
+  expect(judge({ during: [...call("n1", "write", 7, "fail"), ...call("n1", "read", 7)] })).toMatch(/^invalid/);
+});
+
+test.each<[string, Line, readonly Line[], string]>([
+  ["nothing allows it", {}, inject("pause", {}, { effective: false }), "unknown"],
+  ["idle faults are allowed", { allowIdleFaults: true }, inject("pause", {}, { effective: false }), "valid"],
+  ["idle kinds are allowed", { allowIdleKinds: true }, inject("pause", {}, { effective: false }), "valid"],
+  ["the permission is malformed", { allowIdleFaults: "no" }, inject("pause", {}, { effective: false }), "unknown"],
+  ["the nodes went around it", {}, inject("kill", {}, { effective: false, bypassed: true }), "unknown"],
+  ["it never began", { allowIdleFaults: true }, [], "unknown"],
+  ["it is stuck", { allowIdleFaults: true }, inject("pause", {}, { effective: false, stuck: true }), "unknown"],
+])("the verdict on a fault without effect follows the plan: %s", (_, plan, lines, status) => {
+  const start = note("start", { faults: ["f1", "f2"], serving: [], ...plan });
+  expect(judge({ start, during: [...COMPLETE.during, ...lines] }).split(":")[0]).toBe(status);
+});
+
+test("idle kinds of faults are not allowed if no kind took effect", () => {
+  const start = note("start", { faults: ["f1"], serving: [], allowIdleKinds: true });
+  const heal = [{ ...COMPLETE.heal[0], value: { effective: false } }];
+  expect(judge({ start, heal })).toMatch(/^unknown: .*had no effect/);
+});
+
+test.each<[string, Partial<typeof COMPLETE>]>([
+  ["a running node logs that a port is in use", { during: exit({ log: ["EADDRINUSE"] }) }],
+  ["its allowance is no reason", { during: exit({ allowed: true }) }],
+  ["it crashes in a run that is interrupted", { during: exit({ status: "signal SIGSEGV" }), end: [] }],
+  ["another exit is allowed", { during: [...exit({ allowed: "its disk failed" }), ...exit()] }],
+])("a node is blamed for an exit although %s", (_, changes) => {
+  expect(judge(changes)).toMatch(/^invalid: n2 exited by itself/);
+});
+
+test("availability counts neither unknown outcomes nor the final phase", () => {
+  const during = call("n1", "write", 1, "info").map((line) => ({ ...line, process: 1 }));
+  expect(judge({ during }, { claims: ["available"], availability: 0.7 })).toMatch(/^invalid: available: 2 of 3/);
+});
+
+test.each<[string, number, Line, string]>([
+  ["agree", 2, { outcome: "agreed" }, "valid"],
+  ["differ and have stalled", 1, { outcome: "stalled" }, "invalid"],
+  ["differ and do not replicate", 1, { outcome: "not-replicating" }, "unknown"],
+  ["agree while they are changing", 2, { outcome: "changing" }, "unknown"],
+  ["agree, but one was skipped", 2, { outcome: "agreed", skipped: ["n3"] }, "unknown"],
+])("only replicas at rest decide convergence: they %s", (_, second, wait, status) => {
+  const dump = (node: string, value: number) => call(node, "dump", { k: [value] });
+  const reads = [...COMPLETE.reads, ...dump("n1", 2), ...dump("n2", second)];
+  const end = [...note("replicas", { nodes: ["n1", "n2"], addsClaim: true, ...wait }), ...COMPLETE.end];
+  expect(judge({ reads, end }).split(":")[0]).toBe(status);
+});
+
 const FILE = { start: [], begin: [], heal: [], final: [], reads: [], end: [] };
 
 test("a history from elsewhere needs a successful read and write, and the history of a run its end", () => {
