@@ -15,6 +15,8 @@ export async function withTimeout<T>(boundMs: number, what: string, work: Promis
   }
 }
 
+export const sleep = (ms: number, time: Time): Promise<void> => new Promise((resolve) => void time.after(ms, resolve));
+
 /** Calls `question` every `everyMs` until it returns something other than null; returns null after `boundMs`. */
 export async function poll<T>(
   boundMs: number,
@@ -26,7 +28,7 @@ export async function poll<T>(
   for (;;) {
     const answer = await question();
     if (answer !== null || time.nowMs() >= endMs) return answer;
-    await new Promise<void>((resolve) => void time.after(everyMs, resolve));
+    await sleep(everyMs, time);
   }
 }
 

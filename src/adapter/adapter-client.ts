@@ -2,6 +2,8 @@
 
 import type { Json } from "../../checker/history/event.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
+import { REAL_TIME, type Time } from "../../nemesis/time.js";
+import { sleep } from "../../nemesis/timeout.js";
 import type { Invocation } from "../workload/generator.js";
 import type { LockRequest } from "../workload/lock.js";
 import { isReadOnlyTxn, type TxnMapping, type TxnStep } from "../workload/txn.js";
@@ -26,6 +28,8 @@ export interface AdapterClientOptions {
   readonly home: string;
   readonly open: () => DatabaseClient;
   readonly timeoutMs: number;
+  /** Default: the real time. */
+  readonly time?: Time;
   /** Maps operations to transactions. Default: the operations are reads, writes and cas of single keys. */
   readonly mapping?: TxnMapping | null;
   /** The operations of a custom workload. */
@@ -56,12 +60,14 @@ interface OpenedClient {
 
 export class AdapterClient implements Client {
   readonly #options: AdapterClientOptions;
+  readonly #time: Time;
   #opened: OpenedClient | null = null;
   /** Rejects the operation in progress. */
   #fail: ((error: Error) => void) | null = null;
 
   constructor(options: AdapterClientOptions) {
     this.#options = options;
+    this.#time = options.time ?? REAL_TIME;
   }
 
   nodeFor(): string {
@@ -71,7 +77,7 @@ export class AdapterClient implements Client {
   async connect(): Promise<OpenedClient> {
     const opened = (this.#opened ??= this.#open());
     if (opened.connected !== null)
-      await awaitConnected(opened.connected).catch((error: unknown) => {
+      await awaitConnected(opened.connected, this.#time).catch((error: unknown) => {
         // The next operation connects again.
         this.close();
         throw error;
@@ -84,15 +90,15 @@ export class AdapterClient implements Client {
     const steps = mapping === null || op.f === "dump" ? null : mapping.steps(op.f, op.value);
     const abort = new AbortController();
     const options = { signal: abort.signal, ...(onExchange && { onExchange: onExchange.bind(null, operation) }) };
-    let timer: NodeJS.Timeout | null = null;
+    let cancelTimeout = (): void => undefined;
     try {
       const { client, onError } = await this.connect();
       const failure = new Promise<never>((_, reject) => {
         this.#fail = reject;
-        timer = setTimeout(() => {
+        cancelTimeout = this.#time.after(timeoutMs, () => {
           reject(new TimedOut("no answer in time"));
           abort.abort();
-        }, timeoutMs);
+        });
       });
       const done = runForeignCode(onError, () =>
         steps === null
@@ -110,13 +116,13 @@ export class AdapterClient implements Client {
       const name = toErrorName(error);
       // A late reply on this client could be taken for the reply to the next operation.
       if (!(error instanceof DefiniteError)) this.close();
-      if (REFUSALS.has(name)) await new Promise((resolve) => void setTimeout(resolve, REFUSED_DELAY_MS));
+      if (REFUSALS.has(name)) await sleep(REFUSED_DELAY_MS, this.#time);
       // A read-only transaction has no effect, whatever its outcome.
       const isRead = steps === null ? !effectsOf(op.f, op.value, operations).writes : isReadOnlyTxn(steps);
       const f = isRead ? "read" : op.f;
       return { type: completionTypeOf(name, f), value: op.value, node: home, error: describeError(error) };
     } finally {
-      if (timer !== null) clearTimeout(timer);
+      cancelTimeout();
       this.#fail = null;
     }
   }
@@ -151,12 +157,11 @@ export class AdapterClient implements Client {
 export class TimedOut extends Error {}
 
 /** @throws DefiniteError("unreachable"): the operation has not been sent yet */
-export async function awaitConnected(connected: Promise<void>): Promise<void> {
-  let timer: NodeJS.Timeout | null = null;
+export async function awaitConnected(connected: Promise<void>, time: Time): Promise<void> {
+  let cancelTimeout = (): void => undefined;
   const timeout = new Promise<never>((_, reject) => {
-    timer = setTimeout(
-      () => reject(new Error(`no answer to connect within ${CONNECT_TIMEOUT_MS / 1000} s`)),
-      CONNECT_TIMEOUT_MS,
+    cancelTimeout = time.after(CONNECT_TIMEOUT_MS, () =>
+      reject(new Error(`no answer to connect within ${CONNECT_TIMEOUT_MS / 1000} s`)),
     );
   });
   try {
@@ -164,7 +169,7 @@ export async function awaitConnected(connected: Promise<void>): Promise<void> {
   } catch (error) {
     throw new DefiniteError("unreachable", errorMessage(error));
   } finally {
-    if (timer !== null) clearTimeout(timer);
+    cancelTimeout();
   }
 }
 

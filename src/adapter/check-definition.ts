@@ -40,6 +40,7 @@ export async function inspectCluster(
     findEndpoint: (url) => findEndpoint(cluster, definition, url),
     keyPrefix: `${keyPrefix}${PROBE_PREFIX}P`,
     signal,
+    time: cluster.time,
   }).finally(stopWatching);
   const [exit] = exits;
   if (result.mistake === null || exit === undefined) return { ...result, exits };

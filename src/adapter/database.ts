@@ -7,12 +7,11 @@ import { type ChosenPrograms, choosePrograms } from "./choose-programs.js";
 import { createDatabaseClient, type DatabaseDefinition, supportsOperation } from "../definition/database.js";
 import { readVersion } from "../definition/installed-program.js";
 import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
-import type { Cluster } from "../cluster/cluster.js";
 import { DEFAULT_EXTERNAL_NETWORK } from "../cluster/private-network.js";
 import { type ChosenDatabase, parseTestFlags } from "../config/external-test.js";
-import type { ClusterClients, Database, StartContext } from "../run/database.js";
+import type { ClusterClients, Database, StartContext, StartedDatabase } from "../run/database.js";
 import { describePlacement } from "../run/placement.js";
-import { checkDefinition, findEndpoint } from "./check-definition.js";
+import { checkDefinition, findEndpoint, type ReachableCluster } from "./check-definition.js";
 import { routeClients } from "./routing.js";
 import { addSubscribers } from "./subscribers.js";
 import { startExternalCluster } from "./cluster.js";
@@ -55,19 +54,30 @@ export function createExternalDatabase(chosen: ChosenDatabase, cwd: string): Dat
           })
         : AttachedCluster.open(nodes, definition));
       try {
-        const { writers, unreadable, exits } = await checkDefinition(cluster, { ...chosen, definition }, context);
-        const direct = { ...describeClients(context, cluster, { definition, cwd }), unreadable };
-        const { test, keyPrefix } = context;
-        const clients = routeClients(direct, { definition, test, writers });
-        if (test.workload.name !== "watch") return { cluster, exits, clients };
-        const open = (node: string) => createDatabaseClient(definition, cluster.endpointOf(node), cwd);
-        return { cluster, exits, clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs }) };
+        return await connectClients(cluster, { chosen: { ...chosen, definition }, cwd }, context);
       } catch (error) {
         await cluster.stop();
         throw error;
       }
     },
   };
+}
+
+/** Runs the preflight on a cluster that is ready, and makes its clients. They wait in its time. @throws DefinitionError */
+export async function connectClients(
+  cluster: ReachableCluster,
+  { chosen, cwd }: { readonly chosen: ChosenDatabase; readonly cwd: string },
+  context: StartContext,
+): Promise<StartedDatabase> {
+  const { definition } = chosen;
+  const { time } = cluster;
+  const { writers, unreadable, exits } = await checkDefinition(cluster, chosen, context);
+  const direct = { ...describeClients(context, cluster, { definition, cwd }), unreadable };
+  const { test, keyPrefix } = context;
+  const clients = routeClients(direct, { definition, test, writers, time });
+  if (test.workload.name !== "watch") return { cluster, exits, clients };
+  const open = (node: string) => createDatabaseClient(definition, cluster.endpointOf(node), cwd);
+  return { cluster, exits, clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs, time }) };
 }
 
 const listOffered = ({ campaign: { nodes, set = {} } = {}, attach }: DatabaseDefinition): Choices =>
@@ -89,7 +99,7 @@ function listPromises({ definition: { name, promises = {} }, isBuiltIn }: Chosen
 
 function describeClients(
   { test, keyPrefix, observer, onExchange }: StartContext,
-  cluster: Cluster | AttachedCluster,
+  cluster: ReachableCluster,
   { definition, cwd }: { readonly definition: DatabaseDefinition; readonly cwd: string },
 ): ClusterClients {
   const { clientNodes = test.nodes } = definition;
@@ -105,6 +115,7 @@ function describeClients(
             findEndpoint(cluster, definition, url),
           ),
         timeoutMs: test.timeoutMs,
+        time: cluster.time,
         mapping,
         operations: test.workload.name === "custom" ? test.workload.operations : undefined,
         keyPrefix,

@@ -4,10 +4,11 @@
  * It refuses only what a change of the definition can explain. Slow, stale and failing nodes are left to the run.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { stringify } from "yaml";
 import { isObject, type Json, sameJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
+import type { Time } from "../../nemesis/time.js";
+import { sleep } from "../../nemesis/timeout.js";
 import type { Endpoint } from "../core/endpoint.js";
 import { type DatabaseDefinition, DefiniteError, type OperationOptions } from "../definition/database.js";
 import type { Exchange } from "../definition/database-client.js";
@@ -49,6 +50,7 @@ export interface PreflightOptions {
   /** All keys that the preflight writes begin with it. */
   readonly keyPrefix: string;
   readonly signal: AbortSignal;
+  readonly time: Time;
 }
 
 export interface PreflightResult {
@@ -132,6 +134,7 @@ class Refusal extends Error {
 class Preflight {
   readonly #options: PreflightOptions;
   readonly #http: HttpTemplate;
+  readonly #time: Time;
   readonly #nodes: readonly string[];
   readonly #clientNodes: readonly string[];
   readonly #waitMs: number;
@@ -151,6 +154,7 @@ class Preflight {
     const { http, clientNodes, readyWithinMs = WAIT_MS } = options.definition;
     this.#options = options;
     this.#http = http;
+    this.#time = options.time;
     this.#nodes = options.endpoints.map(({ name }) => name);
     this.#clientNodes = typeof clientNodes === "object" ? clientNodes : this.#nodes;
     this.#waitMs = readyWithinMs;
@@ -192,7 +196,7 @@ class Preflight {
     const nodes = typeof writeNodes === "object" ? writeNodes : this.#clientNodes;
     const write = async (node: string) => ({ ...(await this.#write(this.#keyOf(node))), of: this.#keyOf(node) });
     const graceMs = (writeNodes ?? clientNodes) === "leader" ? 0 : GRACE_MS / 2;
-    const startMs = performance.now();
+    const startMs = this.#time.nowMs();
     for (;;) {
       const attempts = await this.#repeat(nodes, write, { isDone: hasSucceeded, waitMs: GRACE_MS / 2, graceMs });
       const accepted = attempts.filter(hasSucceeded);
@@ -206,7 +210,7 @@ class Preflight {
       }
       const failed = attempts.find(({ reply }) => reply !== null) ?? attempts[0]!;
       const kept = await this.#findKeptWrite(attempts);
-      if (kept !== null && performance.now() - startMs < Math.min(this.#waitMs, QUORUM_WAIT_MS)) continue;
+      if (kept !== null && this.#time.nowMs() - startMs < Math.min(this.#waitMs, QUORUM_WAIT_MS)) continue;
       if (kept !== null) {
         Object.assign(this.#result, { hasWorked: true, readers: [kept.node] });
         this.#warn("a write was stored but not acknowledged", kept);
@@ -216,7 +220,7 @@ class Preflight {
       const mistake = await this.#findWorkingWrite(nodes, failed);
       // The nodes may have elected a leader meanwhile.
       if (mistake !== null && !(await Promise.all(nodes.map(write))).some(hasSucceeded)) throw new Refusal(mistake);
-      if (mistake === null && (attempts.every(isFinal) || performance.now() - startMs > this.#waitMs))
+      if (mistake === null && (attempts.every(isFinal) || this.#time.nowMs() - startMs > this.#waitMs))
         throw new Refusal({
           field: ["http", "write"],
           problem: `no node accepted a write${attempts.every(isFinal) ? "" : ` within ${this.#waitMs / 1000} s`}`,
@@ -485,21 +489,21 @@ class Preflight {
     const { endpoints, findEndpoint, signal } = this.#options;
     const client = createHttpClient(http, endpoints[this.#nodes.indexOf(node)]!, findEndpoint);
     const exchanges: Exchange[] = [];
-    const startMs = performance.now();
+    const startMs = this.#time.nowMs();
     const stop = new AbortController();
     const abort = (): void => stop.abort();
-    const timer = setTimeout(abort, Math.min(REQUEST_TIMEOUT_MS, this.#waitMs));
+    const cancelTimeout = this.#time.after(Math.min(REQUEST_TIMEOUT_MS, this.#waitMs), abort);
     // Not the signal itself, which would warn about its many listeners.
     AbortSignal.any([signal]).addEventListener("abort", abort, { signal: stop.signal });
     const outcome = await operate(client, { signal: stop.signal, onExchange: (one) => void exchanges.push(one) }).then(
       (value) => ({ value: value ?? null, error: null }),
       (error: unknown) => ({ value: undefined, error }),
     );
-    clearTimeout(timer);
+    cancelTimeout();
     client.close();
     abort();
     signal.throwIfAborted();
-    if (outcome.error === null) this.#result.slowestMs = Math.max(this.#result.slowestMs, performance.now() - startMs);
+    if (outcome.error === null) this.#result.slowestMs = Math.max(this.#result.slowestMs, this.#time.nowMs() - startMs);
     const lines = exchanges.slice(-2).flatMap(formatExchange);
     const last = exchanges.at(-1)?.reply ?? null;
     try {
@@ -530,14 +534,14 @@ class Preflight {
     },
   ): Promise<readonly Result[]> {
     const { isDone, isEnough = (all) => all.some(isDone), waitMs = this.#waitMs, graceMs = GRACE_MS } = limits;
-    const deadlineMs = performance.now() + waitMs;
+    const deadlineMs = this.#time.nowMs() + waitMs;
     let enoughMs: number | null = null;
     let results: readonly Result[] = await Promise.all(items.map(attempt));
     for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(1.3 * pauseMs, 5 * RETRY_MS)) {
-      enoughMs = isEnough(results) ? (enoughMs ?? performance.now()) : null;
-      if (results.every(isDone) || performance.now() >= (enoughMs === null ? deadlineMs : enoughMs + graceMs))
+      enoughMs = isEnough(results) ? (enoughMs ?? this.#time.nowMs()) : null;
+      if (results.every(isDone) || this.#time.nowMs() >= (enoughMs === null ? deadlineMs : enoughMs + graceMs))
         return results;
-      await sleep(pauseMs);
+      await sleep(pauseMs, this.#time);
       results = await Promise.all(results.map(async (result, i) => (isDone(result) ? result : attempt(items[i]!))));
     }
   }

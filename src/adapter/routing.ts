@@ -1,6 +1,7 @@
 /** Sends reads and writes to the nodes that accept them. */
 
 import { effectsOf } from "../../checker/run/vacuity.js";
+import type { Time } from "../../nemesis/time.js";
 import type { Client, Completion } from "../core/client.js";
 import { type DatabaseDefinition, supportsOperation } from "../definition/database.js";
 import type { TestConfig } from "../config/config.js";
@@ -15,16 +16,18 @@ interface RoutingOptions {
   readonly test: TestConfig;
   /** The nodes that accepted writes in the preflight; null: there was none. */
   readonly writers: readonly string[] | null;
+  readonly time: Time;
 }
 
 /** Reads stay on a client's own node, unless only the leader answers them. */
-export function routeClients(clients: ClusterClients, { definition, test, writers }: RoutingOptions): ClusterClients {
+export function routeClients(clients: ClusterClients, options: RoutingOptions): ClusterClients {
+  const { definition, test, writers, time } = options;
   const { homes, open } = clients;
   const hasFollowers = writers !== null && writers.length > 0 && writers.length < homes.length;
   const { clientNodes, writeNodes = hasFollowers || clientNodes === "leader" ? "leader" : null } = definition;
   if (writeNodes === null) return clients;
   const follow = (f: "read" | "write"): Route =>
-    routeByProbes(homes, writers ?? [], async (node) => {
+    routeByProbes(homes, { first: writers ?? [], time }, async (node) => {
       const key = `${PROBE_PREFIX}R${homes.indexOf(node)}`;
       const value = f === "write" ? 1 : null;
       const isTxn = !supportsOperation(definition, f);
@@ -65,22 +68,22 @@ const PROBE_INTERVAL_MS = 500;
  * Follows the nodes that accept the probe, an operation outside of the history. Failed writes of the workload would be
  * indefinite and weaken the check. Every node is asked, so that two leaders both get clients.
  *
- * @param first the nodes that accept it at the start
+ * `first`: the nodes that accept it at the start
  */
 function routeByProbes(
   nodes: readonly string[],
-  first: readonly string[],
+  { first, time }: { readonly first: readonly string[]; readonly time: Time },
   probe: (node: string) => Promise<boolean>,
 ): Route {
   const states = nodes.map((node) => ({ node, accepts: first.includes(node), dueMs: 0 }));
   const update = async (state: (typeof states)[number]): Promise<void> => {
     state.dueMs = Number.POSITIVE_INFINITY;
     state.accepts = await probe(state.node);
-    state.dueMs = performance.now() + PROBE_INTERVAL_MS;
+    state.dueMs = time.nowMs() + PROBE_INTERVAL_MS;
   };
   let known = first;
   return (home) => {
-    for (const state of states.filter(({ dueMs }) => dueMs <= performance.now())) {
+    for (const state of states.filter(({ dueMs }) => dueMs <= time.nowMs())) {
       void update(state);
     }
     const accepting = states.flatMap(({ node, accepts }) => (accepts ? node : []));

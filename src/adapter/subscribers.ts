@@ -3,8 +3,9 @@
  * after every timeout: some bugs show only in a stream that stays open while its node is cut off.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Json } from "../../checker/history/event.js";
+import type { Time } from "../../nemesis/time.js";
+import { sleep } from "../../nemesis/timeout.js";
 import type { Completion } from "../core/client.js";
 import { type DatabaseClient, DefiniteError } from "../definition/database-client.js";
 import { runForeignCode } from "../definition/foreign-code.js";
@@ -18,6 +19,7 @@ interface SubscriberOptions {
   readonly keyPrefix: string;
   /** For establishing a stream, ms. */
   readonly timeoutMs: number;
+  readonly time: Time;
 }
 
 /** Clients that also execute `watch`. Subscriber i begins on the i-th home. */
@@ -93,7 +95,7 @@ class Subscriber {
     } catch (error) {
       this.disconnect();
       if (error instanceof DefiniteError && error.error === "compacted") this.#token = null;
-      await sleep(RETRY_DELAY_MS);
+      await sleep(RETRY_DELAY_MS, this.#options.time);
       return { type: "fail", node, value: request, error: describeError(error) };
     }
   }
@@ -107,24 +109,24 @@ class Subscriber {
 
   /** Resolves when the first batch has arrived, or the stream has ended. */
   #connect(node: string): Promise<Stream> {
-    const { open, keyPrefix, timeoutMs } = this.#options;
+    const { open, keyPrefix, timeoutMs, time } = this.#options;
     const stream: Stream = { abort: new AbortController(), changes: [], token: this.#token, end: null };
     const { signal } = stream.abort;
     const prefix = keyPrefix + WATCHED_PREFIX;
     this.#stream = stream;
     return new Promise((resolve) => {
-      let timer: NodeJS.Timeout | undefined;
+      let cancelTimeout = (): void => undefined;
       const end = (error: unknown): void => {
         stream.end ??= { error };
-        clearTimeout(timer);
+        cancelTimeout();
         resolve(stream);
       };
       const receive = async (): Promise<never> => {
         const client = open(node);
         // As a promise, so that an exception counts as one of the client.
         signal.addEventListener("abort", () => void runForeignCode(end, async () => client.close?.()).catch(end));
-        if (client.connect !== undefined) await awaitConnected(client.connect());
-        timer = setTimeout(() => end(new TimedOut("the stream did not begin in time")), timeoutMs);
+        if (client.connect !== undefined) await awaitConnected(client.connect(), time);
+        cancelTimeout = time.after(timeoutMs, () => end(new TimedOut("the stream did not begin in time")));
         for await (const { changes, token = null } of client.watch!(prefix, { after: stream.token, signal })) {
           if (stream.end !== null || signal.aborted) break;
           if (token === null) throw new Error("the client's watch returned a batch without a token");
@@ -134,7 +136,7 @@ class Subscriber {
           const batch = own.map(({ key, value }) => [key.slice(keyPrefix.length), requireJson(value)]);
           for (const change of batch) stream.changes.push(change);
           stream.token = token;
-          clearTimeout(timer);
+          cancelTimeout();
           resolve(stream);
         }
         throw new Error("the stream has ended");

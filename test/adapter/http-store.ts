@@ -1,7 +1,8 @@
 /** HTTP servers in the process of the test. */
 
-import { createServer, type IncomingHttpHeaders } from "node:http";
+import { createServer, type IncomingHttpHeaders, type Server } from "node:http";
 import { type AddressInfo, connect } from "node:net";
+import { type Duplex, duplexPair } from "node:stream";
 import { text } from "node:stream/consumers";
 import { onTestFinished } from "vitest";
 import type { Endpoint } from "../../src/core/endpoint.js";
@@ -16,9 +17,8 @@ export interface Request {
 /** A body that is not a string is sent as JSON. */
 export type Reply = readonly [status: number, body?: unknown, headers?: { readonly [name: string]: string }];
 
-/** The server is closed when the test ends. */
-export async function serve(answer: (request: Request) => Reply, name = "n1"): Promise<Endpoint> {
-  const server = createServer((request, response) => {
+const createStore = (answer: (request: Request) => Reply): Server =>
+  createServer((request, response) => {
     const { method = "", url: path = "", headers } = request;
     text(request)
       .then((body) => answer({ method, path, headers, body }))
@@ -29,6 +29,23 @@ export async function serve(answer: (request: Request) => Reply, name = "n1"): P
         () => undefined,
       );
   });
+
+/** Without sockets, so each reply arrives before a virtual clock advances. */
+export function serveInMemory(answer: (request: Request) => Reply, name: string): Endpoint {
+  const server = createStore(answer);
+  const ignore = (): void => undefined;
+  const open = (): Duplex => {
+    const [near, far] = duplexPair();
+    server.emit("connection", far);
+    // An agent calls these on a connection that it keeps.
+    return Object.assign(near, { setKeepAlive: ignore, setTimeout: ignore, ref: ignore, unref: ignore });
+  };
+  return { name, host: name, port: 80, connect: open };
+}
+
+/** The server is closed when the test ends. */
+export async function serve(answer: (request: Request) => Reply, name = "n1"): Promise<Endpoint> {
+  const server = createStore(answer);
   onTestFinished(() => {
     server.closeAllConnections();
     server.close();

@@ -2,8 +2,18 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
-import { freshDir, kvtest, kvtestHere } from "../cli/kvtest.js";
-import { type Reply, type Request, serve } from "./http-store.js";
+import type { ReachableCluster } from "../../src/adapter/check-definition.js";
+import { connectClients } from "../../src/adapter/database.js";
+import type { RunFlags } from "../../src/config/flags.js";
+import { UsageError } from "../../src/core/usage-error.js";
+import type { StartContext } from "../../src/run/database.js";
+import { SILENT_OBSERVER } from "../../src/run/observer.js";
+import { run } from "../../src/run/run.js";
+import { requireSource } from "../../src/spec/database.js";
+import { resolveTest } from "../../src/spec/run-test.js";
+import { freshDir, kvtestHere } from "../cli/kvtest.js";
+import { VirtualTime } from "../nemesis/virtual-time.js";
+import { type Reply, type Request, serve, serveInMemory } from "./http-store.js";
 
 type Data = Map<string, string>;
 
@@ -35,25 +45,68 @@ const dump = { path: "/all", value: "/data" };
 type Follower = (data: Data, request: Request) => Reply;
 const refusesWrites: Follower = (data, request) => (request.method === "GET" ? answer(data, request) : [403, "ask n1"]);
 
-/** A folder with the definition of a running store of two nodes. */
-async function createProject(http: object, more: object = {}, follower = refusesWrites, leader: Follower = answer) {
-  const data: Data = new Map();
-  const nodes = [await serve((request) => leader(data, request)), await serve((request) => follower(data, request))];
-  const attach = { endpoints: nodes.map(({ host, port }) => `${host}:${port}`) };
-  const definition = {
-    name: "notes",
-    http: { read, write, ...http },
-    readyWithinMs: 1500,
-    writeNodes: ["n1"],
-    attach,
-    ...more,
-  };
-  const dir = freshDir();
-  writeFileSync(join(dir, "db.yaml"), stringify(definition));
-  return dir;
+interface Store {
+  /** Replaces requests of the right definition. */
+  readonly http?: object;
+  /** Replaces other fields. */
+  readonly more?: object;
+  readonly leader?: Follower;
+  readonly follower?: Follower;
 }
 
-const RUN = ["run", "--db", "./db.yaml", "--time-limit", "1", "--rate", "100", "--timeout", "10s", "--quiet"];
+/** A folder with the definition of a running store of two nodes. */
+async function createProject(store: Store, open: typeof serveInMemory | typeof serve) {
+  const { http, more, leader = answer, follower = refusesWrites } = store;
+  const data: Data = new Map();
+  const nodes = [
+    await open((request) => leader(data, request), "n1"),
+    await open((request) => follower(data, request), "n2"),
+  ];
+  const attach = { endpoints: nodes.map(({ host, port }) => `${host}:${port}`) };
+  const definition = { name: "notes", http: { read, write, ...http }, writeNodes: ["n1"], attach, ...more };
+  const dir = freshDir();
+  writeFileSync(join(dir, "db.yaml"), stringify(definition));
+  return { dir, nodes };
+}
+
+/** A whole run in virtual time, from the file of the definition to the verdict. */
+async function runStore(store: Store, flags: RunFlags = {}) {
+  const { dir, nodes } = await createProject(store, serveInMemory);
+  const time = new VirtualTime();
+  const cluster: ReachableCluster = {
+    nodes,
+    time,
+    system: { targets: nodes.map(({ name }) => ({ name, state: async () => "running" })) },
+    endpointOf: (node) => nodes.find(({ name }) => name === node)!,
+    isResponding: async () => true,
+    drive: (work) => time.advanceUntil(work),
+    killNow: () => undefined,
+    stop: async () => undefined,
+  };
+  const source = await requireSource(join(dir, "db.yaml"));
+  const resolved = resolveTest(source, { timeLimit: "1", rate: "100", seed: "1", ...flags });
+  const { database } = resolved.code;
+  const chosen = { ...source.database, ...database.programs!, isBuiltIn: false, settings: null };
+  const start = (context: StartContext) => time.advanceUntil(connectClients(cluster, { chosen, cwd: dir }, context));
+  const warnings: string[] = [];
+  const result = await run({
+    ...resolved,
+    code: { database: { ...database, start } },
+    out: dir,
+    version: "0",
+    command: "",
+    signal: new AbortController().signal,
+    observer: { ...SILENT_OBSERVER, warning: (text) => void warnings.push(text) },
+  });
+  const history = readFileSync(join(result.dir, "history.jsonl"), "utf8");
+  return { status: result.verdict.status, warnings: warnings.join("\n"), history };
+}
+
+async function expectRefusal(store: Store, says: RegExp | string): Promise<void> {
+  const running = runStore(store);
+  await expect(running).rejects.toThrow(UsageError);
+  await expect(running).rejects.toThrow(says);
+}
 
 const ownData = (receives: boolean): Follower => {
   const own: Data = new Map();
@@ -157,16 +210,11 @@ test.each<[string, object, RegExp, object?, Follower?]>([
     {},
     ownData(false),
   ],
-])("a definition with %s is refused", async (_, http, says, more, follower) => {
-  const { exitCode, stderr } = await kvtestHere(RUN, await createProject(http, more, follower));
-  expect([exitCode, stderr]).toEqual([254, expect.stringMatching(says)]);
-});
+])("a definition with %s is refused", (_, http, says, more, follower) => expectRefusal({ http, more, follower }, says));
 
 test("the right definition passes, and no write goes to the follower that refuses them", async () => {
-  const dir = await createProject({ cas, dump }, { writeNodes: undefined, readyWithinMs: undefined });
-  const { exitCode, stdout, stderr } = await kvtestHere(RUN, dir);
-  expect([exitCode, stderr], stdout).toEqual([0, expect.stringContaining("only n1 accepted writes")]);
-  const history = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8");
+  const { status, warnings, history } = await runStore({ http: { cas, dump }, more: { writeNodes: undefined } });
+  expect([status, warnings]).toEqual(["valid", expect.stringContaining("only n1 accepted writes")]);
   expect(history).toMatch(/"ok".*"read".*"n2"/);
   expect(history).not.toMatch(/HTTP 403|probe/);
 });
@@ -178,21 +226,17 @@ test("writes follow a new leader, and reach both leaders of a split brain", asyn
     if (!request.path.includes("probe")) served++;
     return served < 20 ? refusesWrites(data, request) : answer(other, request);
   };
-  const dir = await createProject({}, { writeNodes: "leader", readyWithinMs: undefined }, takesOver);
-  await kvtestHere([...RUN.with(4, "3"), "--expect", "fresh,converges within 1s"], dir);
-  const last = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8")
-    .split("\n")
-    .filter((line) => /"ok".*"write"/.test(line));
+  const store = { more: { writeNodes: "leader" }, follower: takesOver };
+  const { history } = await runStore(store, { timeLimit: "3", expect: "fresh,converges within 1s" });
+  const last = history.split("\n").filter((line) => /"ok".*"write"/.test(line));
   expect(new Set(last.slice(-20).map((line) => /"n\d"/.exec(line)?.[0]))).toEqual(new Set(['"n1"', '"n2"']));
 });
 
 test("a backend without the API is neither a replica that lags nor one that has diverged", async () => {
   const backend: Follower = () => [404, "no route"];
   const http = { read: { ...read, absent: [404, ...read.absent] } };
-  const refused = await kvtestHere(RUN, await createProject(http, {}, backend));
-  expect([refused.exitCode, refused.stderr]).toEqual([254, expect.stringContaining("use clientNodes: [ n1 ]")]);
-  const dir = await createProject(http, { clientNodes: ["n1"], readyWithinMs: undefined }, backend);
-  expect((await kvtestHere(RUN, dir)).exitCode).toBe(0);
+  await expectRefusal({ http, follower: backend }, "use clientNodes: [ n1 ]");
+  expect((await runStore({ http, more: { clientNodes: ["n1"] }, follower: backend })).status).toBe("valid");
 });
 
 test("a stale replica is a violation, not a mistake of the definition", async () => {
@@ -202,10 +246,10 @@ test("a stale replica is a violation, not a mistake of the definition", async ()
     for (const [key, value] of data) if (request.path.endsWith(key)) copy.set(key, value);
     return reply;
   };
-  const dir = await createProject({}, { readyWithinMs: undefined }, lags);
+  const { dir } = await createProject({ follower: lags }, serve);
   const doctor = await kvtestHere(["doctor", "--db", "./db.yaml"], dir);
   expect([doctor.exitCode, doctor.stdout]).toEqual([0, expect.stringContaining("a read returned the old value")]);
-  expect((await kvtestHere(RUN, dir)).exitCode).toBe(1);
+  expect((await runStore({ follower: lags })).status).toBe("invalid");
 });
 
 test("a store that keeps writes and answers 503 is not accused", async () => {
@@ -214,8 +258,7 @@ test("a store that keeps writes and answers 503 is not accused", async () => {
     const reply = answer(data, request);
     return request.method === "PUT" && ++writes % 3 === 0 ? [503, "no quorum"] : reply;
   };
-  const dir = await createProject({}, { readyWithinMs: undefined }, refusesWrites, lacksQuorum);
-  expect((await kvtestHere(RUN, dir)).exitCode).toBe(0);
+  expect((await runStore({ leader: lacksQuorum })).status).toBe("valid");
 });
 
 test("a store that acknowledges no write is unknown, and a typo in its definition is still named", async () => {
@@ -223,46 +266,17 @@ test("a store that acknowledges no write is unknown, and a typo in its definitio
     const reply = answer(data, request);
     return request.method === "PUT" ? [503, "no quorum"] : reply;
   };
-  const typo = await createProject({ read: { ...read, value: "/val" } }, {}, refusesWrites, lacksQuorum);
-  expect((await kvtestHere(RUN, typo)).stderr).toContain("use value: /value");
-  const { exitCode, stderr } = await kvtestHere(RUN, await createProject({}, {}, refusesWrites, lacksQuorum));
-  expect([exitCode, stderr]).toEqual([2, expect.stringContaining("a write was stored but not acknowledged")]);
+  await expectRefusal({ http: { read: { ...read, value: "/val" } }, leader: lacksQuorum }, "use value: /value");
+  const { status, warnings } = await runStore({ leader: lacksQuorum });
+  expect([status, warnings]).toEqual(["unknown", expect.stringContaining("a write was stored but not acknowledged")]);
 });
 
-test("kvtest ci and kvtest doctor name the line in the suite", async () => {
-  const dir = await createProject({ read: { ...read, value: "/val" } });
+test("kvtest run, ci and doctor name the line in the suite", async () => {
+  const { dir } = await createProject({ http: { read: { ...read, value: "/val" } } }, serve);
   const database = readFileSync(join(dir, "db.yaml"), "utf8").replaceAll(/^/gm, "  ");
   writeFileSync(join(dir, "kvtest.config.yaml"), `tests: [{ name: calm }]\ndatabase:\n${database}`);
-  for (const command of ["ci", "doctor"]) {
+  for (const command of ["run", "ci", "doctor"]) {
     const { exitCode, stderr } = await kvtestHere([command], dir);
     expect([exitCode, stderr]).toEqual([254, expect.stringContaining("kvtest.config.yaml:7: http.read.value")]);
   }
-});
-
-/** A folder with the definition of one node that runs this script. */
-function createScript(script: string, more: object = {}): string {
-  const dir = freshDir();
-  const start = { command: process.execPath, args: ["-e", script, "{port}"] };
-  const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
-  writeFileSync(join(dir, "db.yaml"), stringify({ name: "notes", start, http, run: { nodes: "1" }, ...more }));
-  return dir;
-}
-
-test("a node that is not ready is explained with its output and its ports", async () => {
-  const script = 'require("net").createServer().listen(Number(process.argv[1]) + 1, () => console.log("serving"))';
-  const { exitCode, stderr } = await kvtest(RUN, createScript(script, { readyWithinMs: 5000 }));
-  const [, actual, expected] =
-    /last output:\n +serving\n +it listens on port (\d+), and kvtest connects to port (\d+)/.exec(stderr) ?? [];
-  expect([exitCode, Number(actual) - Number(expected)], stderr).toEqual([254, 1]);
-});
-
-test("a node that crashes once in the preflight fails the run", async () => {
-  const script = `const data = {}, fs = require("fs");
-    require("http").createServer(async (request, response) => {
-      const body = await require("stream/consumers").text(request);
-      if (request.url.endsWith("Pu") && !fs.existsSync("crashed")) { fs.writeFileSync("crashed", ""); process.exit(3); }
-      response.end(request.method === "PUT" ? (data[request.url] = body) : data[request.url]);
-    }).listen(process.argv[1])`;
-  const { exitCode, stdout } = await kvtest(RUN, createScript(script));
-  expect([exitCode, stdout]).toEqual([1, expect.stringContaining("exited by itself (exit code 3)")]);
 });

@@ -5,6 +5,8 @@ import type { Time } from "../../nemesis/time.js";
 /** Advances only when nothing else can run. */
 export class VirtualTime implements Time {
   #nowMs = 0;
+  /** Actions of `soon` that have not run yet. */
+  #waiting = 0;
   #alarms: { readonly atMs: number; readonly action: () => void }[] = [];
 
   nowMs(): number {
@@ -20,16 +22,22 @@ export class VirtualTime implements Time {
   }
 
   soon(action: () => void): void {
-    setImmediate(action);
+    this.#waiting++;
+    setImmediate(() => {
+      this.#waiting--;
+      action();
+    });
   }
 
   async advanceUntil<T>(done: Promise<T>): Promise<T> {
     let isDone = false;
-    const over = done.finally(() => (isDone = true));
+    const finish = (): void => void (isDone = true);
+    done.then(finish, finish);
     for (;;) {
       await new Promise((resolve) => setImmediate(resolve));
+      if (this.#waiting > 0) continue;
       const [next] = this.#alarms.toSorted((a, b) => a.atMs - b.atMs);
-      if (isDone || next === undefined) return over;
+      if (isDone || next === undefined) return done;
       this.#alarms = this.#alarms.filter((one) => one !== next);
       this.#nowMs = next.atMs;
       next.action();
