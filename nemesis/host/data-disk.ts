@@ -3,9 +3,10 @@
  * the machine loses power. It is an ext4 image behind a loop device, which needs root.
  */
 
-import { closeSync, mkdirSync, openSync, readdirSync, rmdirSync, rmSync, statSync, truncateSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, rmdirSync, rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
+import { listOwnFiles } from "./files.js";
 import { runAtEnd } from "./run-at-end.js";
 import { findExecutable, runSystemTool } from "./run-program.js";
 
@@ -82,10 +83,7 @@ export async function openDataDisk(path: string): Promise<DataDisk> {
 
 /** Name, size and time of the last change of each file. */
 const describeFiles = (folder: string): readonly string[] =>
-  readdirSync(folder, { withFileTypes: true, recursive: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => {
-      const file = join(entry.parentPath, entry.name);
-      const { size, mtimeMs } = statSync(file);
-      return `${file} ${size} ${mtimeMs}`;
-    });
+  listOwnFiles(folder).map((file) => {
+    const { size, mtimeMs } = statSync(file);
+    return `${file} ${size} ${mtimeMs}`;
+  });

@@ -9,6 +9,7 @@ import {
   existsSync,
   fstatSync,
   ftruncateSync,
+  lstatSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -187,12 +188,24 @@ function lastLine(fd: number, size: number): Buffer {
   return tail.subarray(tail.lastIndexOf(0x0a, tail.length - 2) + 1);
 }
 
-/** Deletes everything in the folder but not the folder itself. Returns the number of bytes in deleted files. */
+/**
+ * The regular files in a folder and below it, sorted. It follows no link, not even one in the place of the folder, because a
+ * node may have linked files of the user. A recursive `readdirSync` follows links since Node.js 22.
+ */
+export function listOwnFiles(folder: string): readonly string[] {
+  const list = (path: string): readonly string[] =>
+    readdirSync(path, { withFileTypes: true }).flatMap((entry) =>
+      entry.isDirectory() ? list(join(path, entry.name)) : entry.isFile() ? [join(path, entry.name)] : [],
+    );
+  return isOwnFolder(folder) ? list(folder).toSorted() : [];
+}
+
+const isOwnFolder = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+
+/** Deletes everything in the folder but not the folder itself, and follows no link. Returns the number of bytes in deleted files. */
 export function wipeFolder(folder: string): number {
-  if (!existsSync(folder)) return 0;
-  let bytes = 0;
-  for (const entry of readdirSync(folder, { withFileTypes: true, recursive: true }))
-    if (entry.isFile()) bytes += statSync(join(entry.parentPath, entry.name)).size;
+  if (!isOwnFolder(folder)) return 0;
+  const bytes = listOwnFiles(folder).reduce((sum, file) => sum + statSync(file).size, 0);
   for (const name of readdirSync(folder)) rmSync(join(folder, name), { recursive: true, force: true });
   return bytes;
 }

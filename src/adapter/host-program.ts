@@ -2,6 +2,7 @@
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { listOwnFiles } from "../../nemesis/host/files.js";
 import { createPlainHardware } from "../cluster/node-hardware.js";
 import { WORKING_DIRECTORY } from "../cluster/host-directory.js";
 import { OWN_PORT_BASE } from "../cluster/network.js";
@@ -55,8 +56,7 @@ function collectFiles<T>(dataDir: string, act: () => T): { result: T; files: { [
   const topmost = mkdirSync(dataDir, { recursive: true }) ?? dataDir;
   try {
     const result = act();
-    const written = readdirSync(dataDir, { withFileTypes: true, recursive: true }).filter((entry) => entry.isFile());
-    const paths = written.map((entry) => join(entry.parentPath, entry.name));
+    const paths = listOwnFiles(dataDir);
     return { result, files: Object.fromEntries(paths.map((path) => [path, readFileSync(path, "utf8")])) };
   } finally {
     rmSync(topmost, { recursive: true });

@@ -3,8 +3,8 @@
  * a small in-memory file system, and its files while it is stopped. The database definition chooses the libraries.
  */
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { dirname, resolve } from "node:path";
 import {
   damageFiles,
   createFailingCalls,
@@ -15,7 +15,7 @@ import {
   openSmallDisk,
   wipeFolder,
 } from "../../nemesis/index.js";
-import { FILE_DAMAGES } from "../../nemesis/host/files.js";
+import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
 import { type DataDisk, explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { createDraw } from "../../nemesis/schedule/draw.js";
 import { removeFaketimeFiles } from "../../nemesis/host/faketime.js";
@@ -169,7 +169,7 @@ function createFileFaults(
       const pick = createDraw(seed + spec.index, damages, "damage");
       let draws = 0;
       return damageFiles(damage, {
-        files: () => listFiles(spec.dataDir),
+        files: () => listOwnFiles(spec.dataDir),
         marker: options.keyPrefix,
         sinceMs: formedMs(),
         copies: resolve(dir, "hardware", "copies"),
@@ -180,14 +180,6 @@ function createFileFaults(
     wipe: async () => wipeFolder(spec.dataDir),
   };
 }
-
-const listFiles = (folder: string): readonly string[] =>
-  existsSync(folder)
-    ? readdirSync(folder, { withFileTypes: true, recursive: true })
-        .filter((entry) => entry.isFile())
-        .map((entry) => join(entry.parentPath, entry.name))
-        .sort()
-    : [];
 
 const PROBE_TIMEOUT_MS = 2_000;
 

@@ -1,9 +1,18 @@
-import { mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Damage } from "../../../nemesis/faults/damage.js";
-import { damageFiles } from "../../../nemesis/host/files.js";
+import { damageFiles, listOwnFiles, wipeFolder } from "../../../nemesis/host/files.js";
 import { createDraw } from "../../../nemesis/schedule/draw.js";
 
 /** Damages a file with this content and returns the description and what is left. */
@@ -71,4 +80,17 @@ test("most flips hit a record of the test, late ones more often, and some hit ot
 
 test("if no file shows the keys, most flips hit files that changed during the test", () => {
   expect(flipMany("compressed").filter(({ file }) => file === "old").length).toBeLessThan(30);
+});
+
+test("files behind a link are not the node's own: they are neither listed nor wiped", () => {
+  const dir = mkdtempSync(join(tmpdir(), "kvtest-test-"));
+  const at = (path: string): string => join(dir, path);
+  for (const folder of ["project", "data/wal"]) mkdirSync(at(folder), { recursive: true });
+  writeFileSync(at("project/settings"), "precious");
+  writeFileSync(at("data/wal/log"), "own");
+  for (const link of ["data/wal/conf", "linked-data"]) symlinkSync(at("project"), at(link));
+  symlinkSync(at("project/settings"), at("data/settings"));
+  expect([listOwnFiles(at("data")), listOwnFiles(at("linked-data"))]).toEqual([[at("data/wal/log")], []]);
+  expect([wipeFolder(at("data")), wipeFolder(at("linked-data"))]).toEqual([3, 0]);
+  expect([readdirSync(at("data")), readFileSync(at("project/settings"), "utf8")]).toEqual([[], "precious"]);
 });
