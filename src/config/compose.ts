@@ -4,6 +4,7 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { split } from "shlex";
 import { errorMessage } from "../../checker/base/text.js";
+import { CLIENTS, NODE_NAME } from "../../nemesis/system.js";
 import type { Container } from "../definition/container.js";
 import { readDockerfile, readTcpPorts, type Stage } from "../definition/dockerfile.js";
 import { escapeBraces, type NodeDefinition, type NodeRole } from "../definition/nodes.js";
@@ -96,6 +97,12 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
     const hostNames = [name, service.container_name, service.hostname, ...service.networks.aliases].flatMap(
       (one) => one ?? [],
     );
+    // They become paths in the run directory, and lines of /etc/hosts.
+    const invalid = [...listInstances(name), ...hostNames].find((one) => !NODE_NAME.test(one) || one === CLIENTS);
+    if (invalid !== undefined)
+      throw new Error(
+        `invalid name of a service or host: ${JSON.stringify(invalid)} (expected up to 63 letters, digits and . - _ that begin with a letter or digit, and not "${CLIENTS}")`,
+      );
     const health = readHealthCheck(service, stage);
     const port = role === "task" ? undefined : (health?.port ?? guessPort(service, stage, hostNames, compose));
     if (health === null && corrections[name]?.ready === undefined)

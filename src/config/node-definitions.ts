@@ -100,7 +100,10 @@ export function expandDefinition(
 function locateFiles(node: NodeDefinition, cwd: string): NodeDefinition {
   if (node.container === undefined) return node;
   const { build, volumes = {} } = node.container;
-  const located = Object.entries(volumes).map(([path, from]) => [path, from && resolve(cwd, from)] as const);
+  // With "..", the path of a volume would lead out of the node's folder.
+  const located = Object.entries(volumes).map(
+    ([path, from]) => [resolve("/", path), from && resolve(cwd, from)] as const,
+  );
   const paths = {
     volumes: Object.fromEntries(located),
     ...(build && { build: { ...build, context: resolve(cwd, build.context) } }),

@@ -264,3 +264,20 @@ test("a node has its own arguments, named ports, files, and a first start", () =
   expect(resolveLaunchCommand(definition, { ...node, isRestart: true }).args).toEqual(args);
   expect(readFileSync(join(dataDir, "kv.conf"), "utf8")).toBe("--peer ha:11 --peer hb:12");
 });
+
+test.each([
+  ['"../../documents": { image: redis }', '"../../documents"'],
+  ['"..": { image: redis, scale: 2 }', '"..-1"'],
+  ['n1: { image: redis, hostname: "a\\nb" }', '"a\\nb"'],
+  ["n1: { image: redis, container_name: a/b }", '"a/b"'],
+])("the service %s is refused for its name", (service, name) => {
+  const { problems } = plan({ compose: "c.yaml" }, {}, createFolder({ "c.yaml": `services: { ${service} }` }));
+  expect(problems).toEqual([expect.stringContaining(`c.yaml: invalid name of a service or host: ${name} (expected`)]);
+});
+
+test("the path of a volume stays inside of its container", () => {
+  const container = { image: "redis", volumes: { "/../../documents": null } };
+  expect(plan({ nodes: { n1: { container } } })).toHaveProperty("definition.nodes.n1.container.volumes", {
+    "/documents": null,
+  });
+});
