@@ -47,7 +47,7 @@ import { handleShutdown } from "./signals.js";
 import { TimeEstimate, relativePath } from "./progress-text.js";
 import { EXIT, exitCodeOf, UsageError } from "./exit.js";
 import { SETTING_NAMES } from "../config/protocol-flags.js";
-import { REFERENCE_DB } from "../config/external-test.js";
+import { PLAIN_VALUE, REFERENCE_DB } from "../config/external-test.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import {
@@ -123,7 +123,7 @@ Exit codes: 0 every run is valid, 1 a run is invalid, 2 a run is unknown or
 missing, 254 invalid input`,
     )
     .action(async (flags: Flags) => {
-      allowOnly(command, "resume", ["db", "jobs", "plot", "json", "quiet"]);
+      allowOnly(command, "resume", [...PROGRAM_OPTIONS, "jobs", "plot", "json", "quiet"]);
       const listed = Object.keys(SWEPT_OPTIONS);
       allowOnly(command, "list", [...listed, "runs", "seed", "quiet"]);
       const added = flags.resume === undefined ? await addProjectDatabase(command) : [];
@@ -236,16 +236,13 @@ interface Prepared {
   readonly mayRepeat: boolean;
 }
 
-async function readSweep({ db: named, plot }: Flags, dir: string): Promise<Prepared> {
+async function readSweep(flags: Flags, dir: string): Promise<Prepared> {
   const plan = readPlan(dir);
   if ("problem" in plan) throw new UsageError("cannot continue this sweep:", [plan.problem]);
   const settings = plan.settings.map((setting) => ({ ...plan.fixed, ...setting }));
-  const foreign = [...findForeignFlags(plan), ...findUnnamedDefinitions(settings, named)];
-  for (const db of named?.split(",") ?? [])
-    if (!settings.some((setting) => (setting["db"] ?? REFERENCE_DB) === db))
-      foreign.push(`--db ${db}: the sweep does not test it`);
+  const foreign = [...findForeignFlags(plan), ...findUnnamedPrograms(settings, flags)];
   if (foreign.length > 0) throw new UsageError("cannot continue this sweep:", foreign);
-  const problems = [...problemsOfPlot(plot, plan)];
+  const problems = [...problemsOfPlot(flags.plot, plan)];
   const tests = resolveSettings(await loadDatabases(settings), plan, problems);
   if (problems.length > 0) throw new UsageError("cannot continue this sweep:", problems.slice(0, PROBLEMS_MAX));
   return { plan, tests, mayRepeat: false };
@@ -280,24 +277,49 @@ function resolveSettings(
   });
 }
 
-/** The code of a definition runs only if the user names the file on the command line. */
-function findUnnamedDefinitions(settings: readonly Setting[], named: string | undefined): readonly string[] {
-  const files = new Set(
-    settings.flatMap(({ db }) => (db === undefined || db === REFERENCE_DB || Object.hasOwn(DATABASES, db) ? [] : [db])),
-  );
-  if ([...files].every((file) => named?.split(",").includes(file))) return [];
-  const all = [...files].join(",");
-  return [
-    `${SWEEP_FILES.plan} names the database definition ${all}, which contains code; to allow it, add --db ${quoteArgument(all)}`,
-  ];
+/** The options that can choose a program. The directory may come from somebody else, so the user must repeat them. */
+const PROGRAM_OPTIONS = ["db", "dbBin", "dbImage", "hosts", "via", "set", "isolation"];
+
+const isBuiltIn = (db: string): boolean => db === REFERENCE_DB || Object.hasOwn(DATABASES, db);
+
+function findUnnamedPrograms(settings: readonly Setting[], flags: Flags): readonly string[] {
+  const problems: string[] = [];
+  const { axes, fixed } = readAxes(flags, problems);
+  const given = [fixed, ...axes.flatMap(({ flag, values }) => values.map((value) => ({ [flag]: value })))];
+  const tested = settings.map((setting) => ({ db: REFERENCE_DB, ...setting }));
+  for (const option of PROGRAM_OPTIONS) {
+    const flag = `--${toKebabCase(option)}`;
+    const listValues = (all: readonly Setting[]) => [
+      ...new Set(all.flatMap((one) => toFlags(one)[option] ?? []).map(String)),
+    ];
+    const named = listValues(given);
+    for (const value of named)
+      if (!listValues(tested).includes(value)) problems.push(`${flag} ${value}: the sweep does not test it`);
+    // A user's definition may put a setting into a command. Built-in databases only accept listed values.
+    const isSetting = option === "set" || option === "isolation";
+    const isOwnOnly = option === "db" || isSetting;
+    const programs = listValues(tested.filter(({ db }) => !isOwnOnly || !isBuiltIn(db))).filter(
+      (value) => !isSetting || !PLAIN_VALUE.test(value.replace(/^[\w.-]+=/, "")),
+    );
+    if (programs.every((value) => named.includes(value))) continue;
+    const written = programs.map((value) => value.replaceAll(",", "+"));
+    const args = (option === "set" ? written : [written.join(",")]).map((value) => `${flag} ${quoteArgument(value)}`);
+    problems.push(`${SWEEP_FILES.plan} has a ${flag} that can run a program; to allow it, add ${args.join(" ")}`);
+  }
+  return problems;
 }
 
-/** The directory may come from somebody else, so it may only contain flags that a sweep would store. */
+/** The directory may come from somebody else, so it may only contain flags that a sweep would store, and none in a value. */
 function findForeignFlags({ fixed, settings }: SweepPlan): readonly string[] {
   const known = new Set([...Object.keys(SWEPT_OPTIONS), ...SETTING_NAMES]);
-  const used = [fixed, ...settings].flatMap((setting) => Object.keys(toFlags(setting)));
-  const foreign = [...new Set(used)].filter((flag) => !known.has(flag));
-  return foreign.map((flag) => `${SWEEP_FILES.plan}: --${toKebabCase(flag)} is not a flag of a sweep`);
+  const used = [fixed, ...settings].flatMap((setting) => Object.entries(toFlags(setting)));
+  const problems = used.flatMap(([flag, values]) => {
+    const where = `${SWEEP_FILES.plan}: --${toKebabCase(flag)}`;
+    if (!known.has(flag)) return `${where} is not a flag of a sweep`;
+    const hidden = [values].flat().filter((value) => String(value).startsWith("--"));
+    return hidden.map((value) => `${where} has the value ${JSON.stringify(value)} (expected one that is no option)`);
+  });
+  return [...new Set(problems)];
 }
 
 async function planSweep(
