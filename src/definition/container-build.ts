@@ -3,7 +3,7 @@
 import * as fs from "node:fs";
 import { createRequire } from "node:module";
 import { basename, dirname, join, relative } from "node:path";
-import { execa } from "execa";
+import { explainOfflineBuild, RESOLV_CONF, runContained } from "./build-network.js";
 import { locateCache } from "./container-image.js";
 import * as root from "./container-root.js";
 import { type Build, type BuildStep, locateDockerfile, type Stage } from "./dockerfile.js";
@@ -106,6 +106,7 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
   const isIgnored = readIgnored(context);
   const modules = join(context, "node_modules");
   const trees = root.listProgramTrees([modules]);
+  const offline = explainOfflineBuild();
 
   const listStep = (step: BuildStep & { kind: "copy" }, from: string, layer: string | null): readonly Copy[] =>
     step.sources.flatMap((source) => {
@@ -130,6 +131,9 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
     fs.rmSync(machine, { recursive: true, force: true });
     root.linkMachine(machine, trees, [join(folder, "files")]);
     fs.mkdirSync(join(machine, CACHES), { recursive: true });
+    // It is a link to the file of this machine.
+    fs.rmSync(join(machine, "etc/resolv.conf"), { force: true });
+    fs.writeFileSync(join(machine, "etc/resolv.conf"), RESOLV_CONF);
     const { PATH: path = process.env["PATH"], ...env } = step.env;
     const volumes = [[join(locateCache(), "compilers"), CACHES] as const];
     const at = { layers: [machine], folder, workdir: step.workdir, path: `${path}:${root.STAND_INS}`, trees, volumes };
@@ -141,13 +145,10 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
     ]);
     const assignments = [...proxies, ...caches, ...Object.entries({ GOFLAGS: "-modcacherw", ...env })];
     const words = [...assignments.map((pair) => pair.join("=")), ...(isShell ? ["sh", "-c", script] : step.words)];
-    // In a PID namespace, everything that it starts ends with this process.
-    const contain = ["--pdeathsig", "KILL", "unshare", "--map-root-user", "--pid", "--kill-child", "--mount-proc"];
-    const options = { reject: false, all: true, stdin: "ignore" } as const;
-    const { failed, all } = await execa("setpriv", [...contain, ...root.enterRoot(at), "env", ...words], options);
+    const { failed, output } = await runContained([...root.enterRoot(at), "env", ...words]);
     if (!failed) return null;
-    const lines = all.trim().split("\n");
-    const problem = `${file}, line ${step.line} failed with the programs of this machine`;
+    const lines = output.trim().split("\n");
+    const problem = `${file}, line ${step.line} failed with the programs of this machine${offline === null ? "" : ` and without a network (${offline})`}`;
     if (COMPILER.test(script)) throw new ProgramError([`${problem}: ${shown}`, ...lines.slice(-10)].join("\n    "));
     return `${problem}, and was skipped: ${lines.at(-1)}`;
   };
@@ -159,7 +160,7 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
         sources.set(step.from, await buildStage(step.from));
     const describe = (step: BuildStep): unknown =>
       step.kind === "copy" ? describeCopies(listStep(step, sources.get(step.from)!.layer, null)) : step;
-    const cached = await findStage([steps.map(describe), trees], async (folder, layer) => {
+    const cached = await findStage([steps.map(describe), trees, offline], async (folder, layer) => {
       const notes: (string | null)[] = [];
       for (const step of steps) {
         if (step.kind === "workdir") createFolder(layer, step.path);

@@ -23,6 +23,7 @@ import { findExecutable } from "../../nemesis/host/run-program.js";
 import { explainNoSandbox, startProgram } from "../../nemesis/host/sandbox.js";
 import { createSlowDisk, explainNoSlowDisk } from "../../nemesis/host/slow-disk.js";
 import { poll } from "../../nemesis/timeout.js";
+import { explainOfflineBuild } from "../definition/build-network.js";
 import { CONTAINER_ENGINES } from "../definition/container-image.js";
 import { findMissingPackages, findMissingPrograms, findProgram } from "../definition/installed-program.js";
 import type { BuiltInDatabase } from "../database/built-in.js";
@@ -62,6 +63,7 @@ const LINUX_ONLY = {
   "small disks": "no full disks of external databases",
   "power failures": "no loss of writes that external databases have not synced",
   "container images": "no databases that are not installed (--db-image)",
+  "downloads in builds": "RUN lines of a Dockerfile have no network, unless podman or Docker builds it",
 } as const;
 
 /** `db`: the built-in database that will be tested; null: the reference store. */
@@ -100,6 +102,7 @@ export async function checkEnvironment(db: string | null): Promise<readonly Envi
     ["small disks", "useful", () => smallDisks(isRoot, install("util-linux"))],
     ["power failures", "useful", () => powerFailures(install("e2fsprogs"))],
     ["container images", "useful", () => containerImages(install("podman"))],
+    ["downloads in builds", "useful", () => buildNetwork(install("slirp4netns"))],
     ...Object.entries(DATABASES).map(
       ([name, database]) =>
         [name, name === db ? "needed" : "useful", () => checkDatabase(database, obstacle?.why ?? null)] as const,
@@ -383,6 +386,12 @@ async function containerImages(install: string): Promise<Found> {
   const { status, out } = await runProgram(["unshare", "--map-root-user", "--mount", "true"]);
   if (status === "ok") return available(`with ${working.engine}`);
   return { status: "broken", detail: `no user namespaces: ${out}`, impact, install: null };
+}
+
+function buildNetwork(install: string): Found {
+  const detail = explainOfflineBuild();
+  if (detail === null) return available("with slirp4netns");
+  return { status: "missing", detail, impact: LINUX_ONLY["downloads in builds"], install };
 }
 
 async function chromium(install: string): Promise<Found> {

@@ -21,6 +21,7 @@ const PACKAGES: { readonly [what: string]: { readonly [manager in PackageManager
   nftables: { brew: null },
   libfaketime: { "apt-get": "faketime" },
   libfiu: { "apt-get": "fiu-utils", dnf: null, apk: null, pacman: null, brew: null },
+  slirp4netns: { brew: null },
   strace: { brew: null },
   chromium: { brew: "--cask chromium" },
   etcd: { "apt-get": "etcd-server" },

@@ -54,6 +54,7 @@ test("a missing program is reported with its consequences and the command that i
     "small disks",
     "power failures",
     "container images",
+    "downloads in builds",
     "etcd",
     "redis",
     "Chromium",
@@ -113,6 +114,7 @@ test("on macOS, features that require Linux are reported without an install comm
       "small disks",
       "power failures",
       "container images",
+      "downloads in builds",
     ].map((name) => [name, "missing", null]),
   );
   expect(getFinding(report, "etcd")).toMatchObject({
