@@ -8,16 +8,15 @@ import { formatCount } from "../../checker/base/text.js";
 import { writeFileAtomically, formatRunId } from "../run/archive.js";
 import { duration, integer, parseValue, PERCENT } from "../config/option.js";
 import { type CampaignRun, type CampaignTest, runShard } from "../experiment/campaign.js";
-import type { KnownFailure, Shard } from "../experiment/campaign-file.js";
+import type { Shard } from "../experiment/campaign-file.js";
 import { formatCampaign, formatProgress, renderCampaign } from "../experiment/campaign-page.js";
 import { judgeCampaign, listKnownFailures } from "../experiment/campaign-report.js";
 import { combineSettings, formatSetting, selectDatabase, type Setting, toArguments } from "../experiment/settings.js";
 import { drawTest } from "../experiment/draw-test.js";
 import { findSuiteFile, SUITE_FILES } from "../spec/config-file.js";
 import { loadSuite } from "../suite/load.js";
-import { bisect } from "../experiment/bisect.js";
 import { readShard } from "../experiment/campaign-shard.js";
-import { EXIT, exitCodeOf, UsageError } from "./exit.js";
+import { exitCodeOf, UsageError } from "./exit.js";
 import { resolveFaultSchedule } from "../spec/faults.js";
 import {
   type Databases,
@@ -47,8 +46,6 @@ interface Flags extends RunFlagValues {
   readonly known?: string;
   readonly allowUnknown?: string;
   readonly failFast?: boolean;
-  readonly bisect?: string;
-  readonly build?: string;
   readonly html?: string;
   readonly out?: string;
   readonly json?: boolean;
@@ -76,8 +73,6 @@ export function campaignCommand(version: string): Command {
       "--allow-unknown <percent>",
       `share of the runs that may end without a verdict (default: ${DRAWN_UNKNOWN_MAX}; in a suite 0)`,
     )
-    .option("--bisect <good..bad>", "find the commit that introduced the first failure in --known; needs a suite")
-    .option("--build <command>", "with --bisect: builds the database in a fresh checkout")
     .option("--merge <paths...>", "combine the results of all shards, and run nothing")
     .option("--html <file>", "write the page to this file")
     .option("--out <dir>", "directory for the results; the same command continues them")
@@ -99,7 +94,6 @@ Examples:
   kvtest campaign --simulate --mode raft,abd --nemesis partition+kill --runs 1000
   kvtest campaign --for 30m --shard 3/16 --out results
   kvtest campaign --merge results --html campaign.html
-  kvtest campaign --known failures.jsonl --bisect v1.0..HEAD --build 'make'
 
 Exit codes: 0 every shard finished and no violation was found, 1 a run is invalid,
 2 results are missing, damaged, out of date or unknown, 254 invalid input`,
@@ -107,17 +101,13 @@ Exit codes: 0 every shard finished and no violation was found, 1 a run is invali
     .action(async (suite: string | undefined, flags: Flags & { readonly merge?: readonly string[] }) => {
       const { merge, ...own } = flags;
       allowOnly(command, "merge", ["html", "json", "quiet", "allowUnknown"]);
-      allowOnly(command, "bisect", ["known", "build", "runs", "json", "quiet"]);
       if (merge !== undefined) {
         if (suite !== undefined)
           throw new UsageError("invalid options:", [`${suite}: a suite has no effect with --merge`]);
         process.exitCode = mergeShards(merge, own);
         return;
       }
-      const isDrawn =
-        suite === undefined &&
-        own.bisect === undefined &&
-        (givenRunFlags(command).length > 0 || findSuiteFile(".") === null);
+      const isDrawn = suite === undefined && (givenRunFlags(command).length > 0 || findSuiteFile(".") === null);
       if (isDrawn) await addProjectDatabase(command);
       process.exitCode = await run({ suite, isDrawn }, command.opts(), givenRunFlags(command), version);
     });
@@ -155,10 +145,7 @@ async function run(
     problems.push("options of kvtest run cannot be combined with a suite, which has its own");
   if (shard.count > 1 && flags.out === undefined)
     problems.push(`shard ${shard.index + 1} of ${shard.count} needs --out, a directory that --merge finds later`);
-  if (flags.bisect !== undefined && known.length === 0) problems.push("--bisect needs --known with a failure");
-  if (flags.build !== undefined && flags.bisect === undefined) problems.push("--build needs --bisect");
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
-  if (flags.bisect !== undefined) return findFirstBadCommit(suite, flags, { range: flags.bisect, known, runs });
   const { tests, databases, file } = isDrawn ? await readSettings(flags, given, seed) : await readSuite(suite);
   const foreign = new Set(known.map(({ test }) => test).filter((test) => !tests.some(({ name }) => name === test)));
   if (foreign.size > 0)
@@ -217,45 +204,6 @@ function reportShard(file: string, out: string, { json }: Flags): number {
   ];
   process.stdout.write(`${json === true ? JSON.stringify({ status, ...report, problems }) : lines.join("\n")}\n`);
   return exitCodeOf(status);
-}
-
-/** Runs without the failure after which a commit counts as good. */
-const BISECT_RUNS = 5;
-
-async function findFirstBadCommit(
-  given: string | undefined,
-  { build = null, quiet, json }: Omit<Flags, "build"> & { readonly build?: string | null },
-  options: {
-    readonly range: string;
-    readonly known: readonly KnownFailure[];
-    readonly runs: number | null;
-  },
-): Promise<number> {
-  const { range, known, runs } = options;
-  const loaded = await loadSuite(given, 0);
-  if (!loaded.ok) throw new UsageError(loaded.what, loaded.problems);
-  const [first] = known;
-  if (first === undefined) throw new Error("no known failure");
-  const same = known.slice(1).filter(({ test, checker }) => test === first.test && checker === first.checker);
-  const log = (text: string): void => void (quiet === true || json === true || process.stderr.write(`${text}\n`));
-  log(`searching ${range} for the first commit in which ${first.test} violates ${first.checker}`);
-  const shutdown = handleShutdown((name) => log(`\n${name}: stopping the run in progress`));
-  try {
-    const commit = await bisect({
-      range,
-      build,
-      suite: loaded.loaded.file,
-      failures: [first, ...same],
-      runs: runs ?? BISECT_RUNS,
-      signal: shutdown.signal,
-      log,
-    });
-    if (commit === null) return EXIT.unknown;
-    process.stdout.write(json === true ? `${JSON.stringify({ commit })}\n` : `first bad commit: ${commit}\n`);
-    return EXIT.valid;
-  } finally {
-    shutdown.release();
-  }
 }
 
 const describeStart = (

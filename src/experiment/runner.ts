@@ -1,5 +1,5 @@
 /**
- * Executes the runs of sweeps, campaigns and bisections. Simulated runs share worker processes; a real run has a process of its
+ * Executes the runs of sweeps and campaigns. Simulated runs share worker processes; a real run has a process of its
  * own.
  */
 
