@@ -9,7 +9,6 @@ import { isStuttering } from "../../checker/run/performance-text.js";
 import type { TestConfig } from "../config/flags.js";
 import { truncate } from "../report/chart/format.js";
 import { latencySchema, readCheckerDetails } from "../report/findings.js";
-import { collectSamples, predictionSamples } from "./predict-all.js";
 
 export interface JudgedRun {
   readonly config: TestConfig;
@@ -49,7 +48,6 @@ export const runFigures = z.object({
   write: kindFigures.nullable(),
   stale: z.object({ reads: z.number(), count: z.number(), inversions: z.number(), maxMs: measured }).nullable(),
   lost: z.object({ count: z.number(), possibly: z.number() }).nullable(),
-  samples: predictionSamples.nullable(),
 });
 export type RunFigures = Readonly<z.output<typeof runFigures>>;
 
@@ -65,7 +63,7 @@ export interface MeasuredRun extends RunFigures {
 
 const BECAUSE_MAX = 300;
 
-export function measureRun({ config, history, verdict }: JudgedRun): RunFigures {
+export function measureRun({ history, verdict }: JudgedRun): RunFigures {
   const { read, write, faults } = measurePerformance(history);
   const { fresh } = readCheckerDetails(verdict);
   const isClaimed = ({ checker }: { readonly checker: string }): boolean => verdict.claims.includes(checker);
@@ -103,7 +101,6 @@ export function measureRun({ config, history, verdict }: JudgedRun): RunFigures 
             maxMs: fresh.staleForMs?.max ?? null,
           },
     lost: verdict.lostWrites,
-    samples: collectSamples(config, history),
   };
 }
 

@@ -10,7 +10,6 @@ import { type Validity, worstValidity } from "../../checker/verdict.js";
 import type { Guarantees } from "../config/guarantees.js";
 import { NEMESIS_OPTIONS } from "../config/nemesis-flags.js";
 import type { MeasuredRun } from "./figures.js";
-import { predictSweep, type StalenessPrediction } from "./predict-all.js";
 import { judgeProperties, type Property } from "./properties.js";
 import { formatSettingShort, type Setting, splitSettings } from "./settings.js";
 import type { SweepPlan } from "./sweep-plan.js";
@@ -59,8 +58,6 @@ export interface SettingSummary extends ByKind<KindSummary> {
   readonly byFaults: readonly (ByKind<KindSummary> & { readonly name: string })[];
   /** For the clients in each data centre, if there are several. */
   readonly datacenters: readonly (ByKind<Pick<KindSummary, "latency" | "availability">> & { readonly name: string })[];
-  /** null: the runs do not meet the assumptions of the prediction. */
-  readonly pbs: StalenessPrediction | null;
   /** Folders of its runs within `runs/`. */
   readonly folders: readonly string[];
 }
@@ -113,7 +110,6 @@ export function summarizeSweep(
     plan,
     groups.map((group) => ({ runs: runsOf(group), guarantees: group.map((index) => described[index]!.guarantees) })),
   );
-  const predicted = predictSweep(plan, groups.map(runsOf));
   const faultKeys = varying.filter((key) => key in NEMESIS_OPTIONS);
   const settings = groups.map((group, i): SettingSummary => {
     const [own, setting] = [runsOf(group), select(group[0]!, keys)];
@@ -144,7 +140,6 @@ export function summarizeSweep(
         write: summarizeKind(runsOf([index]), "write"),
       })),
       datacenters: summarizeDatacenters(own),
-      pbs: predicted[i] ?? null,
       folders: own.flatMap(({ dir }) => dir ?? []),
     };
   });

@@ -1,6 +1,6 @@
 /** Renders a sweep: the recommendation, each figure against the setting, and the tables behind them. */
 
-import { formatCount, formatNumber, formatPercent } from "../../checker/base/text.js";
+import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { FEW_SAMPLES_NOTE, formatLatency } from "../../checker/run/performance-text.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { capitalize, formatList } from "../report/chart/format.js";
@@ -58,18 +58,6 @@ export async function renderSweep(report: SweepReport): Promise<string> {
       ...renderParts("datacenters", "By data centre", DATACENTERS_NOTE, settings, (one) =>
         one.datacenters.map(({ name, read, write }) => [name, renderPlace(write, read)]),
       ),
-      ...renderParts("pbs", "Staleness predicted and measured", PBS_NOTE, settings, ({ pbs }) =>
-        pbs === null
-          ? []
-          : [
-              ["Predicted", formatPercent(pbs.predicted)],
-              [
-                "Measured",
-                html`${formatPercent(pbs.measured)}<small>${pbs.interval.map(formatPercent).join(" to ")}</small>`,
-              ],
-              ["Reads", formatNumber(pbs.reads)],
-            ],
-      ),
       renderSection(
         "repeat",
         "Repeat this sweep",
@@ -92,8 +80,6 @@ const describeCharts = ({ plan }: SweepReport): string =>
 const SETTINGS_NOTE = `Guaranteed: the database's promise or its quorums rule a violation out. Not seen: these runs had none, but others may. A read is stale if it missed an acknowledged write. > marks a percentile among timeouts, ${FEW_SAMPLES_NOTE}.`;
 const FAULTS_NOTE = "Availability and 99th percentile of the latency while the faults were active.";
 const DATACENTERS_NOTE = "Latency (p50 / p99) and availability for the clients in each data centre.";
-const PBS_NOTE =
-  "Probabilistically bounded staleness (Bailis et al., VLDB 2012), for reads that began after an acknowledged write which no other write overlapped. The prediction uses only the latencies of this sweep.";
 
 function renderSettings({ settings, plan, recommendation }: SweepReport): Html {
   const numbers = [

@@ -19,7 +19,6 @@ export function formatSweepTable({ settings, plan }: SweepReport): readonly stri
     "writes up",
     "reads up",
     ...(settings[0]?.properties ?? []).map(({ name }) => name),
-    "predicted stale",
   ];
   const rows = settings.map((one) =>
     [
@@ -28,7 +27,6 @@ export function formatSweepTable({ settings, plan }: SweepReport): readonly stri
       ...[one.write, one.read].map(({ latency }) => formatPercentiles(latency) ?? MISSING),
       ...[one.write, one.read].map((kind) => formatAvailability(kind) ?? MISSING),
       ...one.properties.map(formatProperty),
-      one.pbs === null ? MISSING : `${formatPercent(one.pbs.predicted)} (measured ${formatPercent(one.pbs.measured)})`,
     ].map((cell) => cell.replaceAll("\u00a0", " ")),
   );
   const kept = [...head.keys()].filter((i) => rows.some((row) => row[i] !== MISSING));

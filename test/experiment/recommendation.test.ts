@@ -44,7 +44,6 @@ function sweep(fixed: Setting, rows: readonly Row[], source = REFERENCE_SOURCE) 
       write: kindOf(ms, available),
       stale: { reads: 1000, count: stale, inversions: 0, maxMs: stale === 0 ? null : 530 },
       lost: lost === null ? null : { count: lost, possibly: 0 },
-      samples: null,
       config: described[i]!.config,
       setting: i,
       repeat: 0,

@@ -20,25 +20,19 @@ test.each([
   expect(recommendation.title, plan.command).toMatch(title);
 });
 
-test("the measured staleness of every quorum is close to the predicted one", async () => {
+test("a sweep measures the staleness of every quorum", async () => {
   const dir = freshDir();
   const { exitCode, stdout } = await kvtest([...QUORUMS, ...CALM, "--time-limit", "4", "--seed", "3", "--json"], dir);
   expect(exitCode).toBe(1);
   const report = JSON.parse(stdout) as SweepOutput;
   expect(report.settings.map(({ name }) => name)).toEqual(["R=1 W=1", "R=2 W=1", "R=1 W=2", "R=2 W=2"]);
-  for (const { name, pbs } of report.settings) {
-    // Generous, because the runs are short.
-    expect(Math.abs((pbs?.predicted ?? 9) - (pbs?.measured ?? 0)), `${name} ${JSON.stringify(pbs)}`).toBeLessThan(0.1);
-  }
   const share = (n: number): number => report.settings[n]?.properties[0]?.amount ?? Number.NaN;
   // R=1 W=1 is measurably stale. Overlapping quorums are not.
   expect(share(0)).toBeGreaterThan(0.05);
-  expect(report.settings[0]?.pbs?.predicted).toBeGreaterThan(0.05);
-  expect(report.settings[3]?.pbs).toMatchObject({ predicted: 0, measured: 0 });
+  expect(share(3)).toBe(0);
 
   const page = readFileSync(join(dir, report.dir, "sweep.html"), "utf8");
   expect(report.recommendation.title).toBe("Use R=2 W=2");
-  expect(page).toContain("Staleness predicted and measured");
   expect(page).not.toMatch(/<script|src="http|href="http/);
   // The links to the reports of the runs are valid.
   for (const [, link] of page.matchAll(/<a href="(runs\/[^"]+)"/g)) {
