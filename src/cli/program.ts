@@ -7,7 +7,6 @@ import { escapeInvisible } from "../report/chart/html.js";
 import { COMMAND_GROUPS, type CommandEntry, COMMANDS } from "./commands.js";
 import { AlreadyDone, describeFailure, EXIT } from "./exit.js";
 import { guardRepeatedOptions } from "./given-options.js";
-import { rejectRemovedNames } from "./removed-names.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
 
 function version(): string {
@@ -78,7 +77,6 @@ async function parse(args: readonly string[]): Promise<void> {
   // `kvtest help run` is `kvtest run --help`.
   const words = args[0] === "help" ? [...args.slice(1), "--help"] : args;
   await addCommands(program, words);
-  await rejectRemovedNames(program, words);
   configure(program);
   await program.parseAsync(words, { from: "user" });
 }

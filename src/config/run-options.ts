@@ -4,7 +4,6 @@ import { toKebabCase } from "../../checker/base/text.js";
 import { CLUSTER_OPTIONS, DATABASE_OPTIONS, HOST_OPTIONS, type RunFlags, TEST_OPTIONS } from "./flags.js";
 import { NEMESIS_OPTIONS } from "./nemesis-flags.js";
 import type { Inputs, OptionSpec, OptionSpecs } from "./option.js";
-import { SETTING_NAMES } from "./protocol-flags.js";
 import { WORKLOAD_OPTIONS, type WorkloadFlags } from "./workload-flags.js";
 
 const DECLARED = { ...TEST_OPTIONS, ...NEMESIS_OPTIONS, ...DATABASE_OPTIONS, ...CLUSTER_OPTIONS, ...HOST_OPTIONS };
@@ -15,14 +14,6 @@ export const RUN_OPTIONS: OptionSpecs = { ...DECLARED, ...WORKLOAD_OPTIONS };
 export type TestOptions = Inputs<typeof DECLARED> & {
   readonly [name in Exclude<keyof WorkloadFlags, "consistency" | "custom">]?: WorkloadFlags[name] | number;
 };
-
-/** `name`: of an option that kvtest once had, in kebab case. Null if it had none. */
-export function findReplacement(name: string): string | null {
-  if (name === "claim" || name === "consistency") return "use --expect, such as --expect causal,converges";
-  const setting = name.replace(/^no-/, "");
-  if (![...SETTING_NAMES].map(toKebabCase).includes(setting)) return null;
-  return `use --set ${setting}=${setting === name ? "VALUE" : "off"}`;
-}
 
 /**
  * Converts options from a file or a program to the form of the command line. Names may be in camel case or kebab case. Reports
@@ -36,15 +27,7 @@ export function readRunOptions(given: object, report: (name: string, problem: st
     const [name, spec] =
       Object.entries(RUN_OPTIONS).find(([known, { alias }]) => [toKebabCase(known), alias].includes(kebab)) ?? [];
     if (name === undefined || spec === undefined) {
-      const replacement = findReplacement(kebab)
-        ?.replaceAll(/--(\w+) /g, "$1: ")
-        .replace("--", "");
-      report(
-        written,
-        replacement === undefined
-          ? `unknown option (expected one of ${Object.keys(RUN_OPTIONS).map(toKebabCase).join(", ")})`
-          : `was removed: ${replacement}`,
-      );
+      report(written, `unknown option (expected one of ${Object.keys(RUN_OPTIONS).map(toKebabCase).join(", ")})`);
     } else if (flags.has(name)) report(written, "is set twice");
     else if ((spec.type.form === "switch") !== (typeof value === "boolean"))
       report(written, spec.type.form === "switch" ? "expected true or false" : "expected a value, not true or false");

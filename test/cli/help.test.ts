@@ -77,20 +77,7 @@ test("--version and --help load no command", async () => {
 
 const dataUrl = (code: string): string => `data:text/javascript,${encodeURIComponent(code)}`;
 
-test.each([
-  ["lab bugs --mode abd", "kvtest run --bug"],
-  ["lab", "kvtest sweep"],
-  ["run --claim fresh", "use --expect"],
-  ["check h.jsonl --consistency causal", "use --expect"],
-  ["compare a b", "kvtest report RUN RUN"],
-  ["serve", "kvtest report --serve"],
-  ["databases redis", "kvtest doctor --db"],
-  ["run --mode raft --heartbeat 20", "--set heartbeat=VALUE"],
-  ["cluster start --no-read-repair", "--set read-repair=off"],
-  ["sweep --repeat=3", "--runs"],
-  ["nemesis run --pgid 1 --faults pause", "--nemesis pause"],
-  ["check history.edn --as-elle", "kvtest convert"],
-])("kvtest %s answers with its replacement", async (line, replacement) => {
-  const { exitCode, stderr } = await kvtestHere(line.split(" "));
-  expect([exitCode, stderr]).toEqual([254, expect.stringContaining(replacement)]);
+test("kvtest nemesis run --faults with a kind points to --nemesis", async () => {
+  const { exitCode, stderr } = await kvtestHere("nemesis run --pgid 1 --faults pause".split(" "));
+  expect([exitCode, stderr]).toEqual([254, expect.stringContaining("--nemesis pause")]);
 });

@@ -74,7 +74,6 @@ test("options from a program or a suite become those of the command line, or pro
     nemesis: ["kill", "pause"],
     set: { fsync: false },
     simulate: "yes",
-    heartbeat: 5,
     nodez: 1,
   };
   expect(readRunOptions(given, (name, problem) => problems.push(`${name}: ${problem}`))).toEqual({
@@ -86,7 +85,6 @@ test("options from a program or a suite become those of the command line, or pro
   });
   expect(problems).toEqual([
     "simulate: expected true or false",
-    "heartbeat: was removed: use set: heartbeat=VALUE",
     expect.stringMatching(/^nodez: unknown option \(expected one of workload, /),
   ]);
 });

@@ -98,9 +98,7 @@ tests:
     expect.stringMatching(/^line 4: tests\[0\]\.run: invalid value for --write-quorum: "9" \(expected 0\.\.2/),
     expect.stringMatching(/^line 4: tests\[0\]\.run: invalid value for --nemesis: "floods"/),
     expect.stringMatching(/^line 10: tests\[1\]\.run\.json: json: not supported in a suite \(use kvtest ci --json\)/),
-    expect.stringMatching(
-      /^line 10: tests\[1\]\.run\.read-repair: read-repair: was removed: use set: read-repair=VALUE/,
-    ),
+    expect.stringMatching(/^line 10: tests\[1\]\.run\.read-repair: read-repair: unknown option/),
     expect.stringMatching(/^line 9: tests\[1\]\.name: duplicate name "one" \(already used by tests\[0\]\)/),
   ]);
   expect(await problemsOf("kvtest.config.yaml", "tests:\n  - name: [\n")).toEqual([
