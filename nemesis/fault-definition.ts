@@ -6,6 +6,7 @@ import type { FaultWindow } from "./schedule/fault-windows.js";
 import type { Fields, FaultParams, Values } from "./schedule/field.js";
 import type { ScheduleOptions } from "./schedule/schedule-options.js";
 import type { FaultKind } from "./fault.js";
+import type { FaultLimits, FaultSupport } from "./fault-support.js";
 import type { InjectionResult, NodeName, NodeSelector, System, Target } from "./system.js";
 
 /** Method syntax, so that the record of one kind is assignable to `FaultDefinition`. */
@@ -15,9 +16,9 @@ export interface FaultDefinition<F extends Fields = Fields> {
   /** Why the system does not support the kind, even with its default options; null if it does. */
   findMissingCapability(system: System): string | null;
   /** Why the system does not support these options. Absent: it supports all. */
-  findUnsupportedOption?(system: System, fault: Values<F>): string | null;
+  findUnsupportedOption?(limits: FaultLimits, fault: Values<F>): string | null;
   /** What the parameters of drawn faults are limited to, because the system supports only this. */
-  limitParams?(system: System): FaultParams;
+  limitParams?(support: FaultSupport): FaultParams;
 
   /** Parses what a statement names before its parameters, such as `n1,n2` in `kill n1,n2 signal=term`. */
   readonly parseSubject: (subject: string, options: StatementOptions) => object;
@@ -79,15 +80,16 @@ export const needNodeMethods =
     return missing === undefined ? null : `no way to ${methods[missing]} a node`;
   };
 
-/** `supported`: undefined if all values are. */
+/** `supported`: undefined if all values are. `why`: the reason why this one is not. */
 export const explainUnsupportedValue = (
   what: string,
   value: string,
   supported: readonly string[] | undefined,
+  why?: string,
 ): string | null =>
   supported === undefined || supported.includes(value)
     ? null
-    : `unsupported ${what}: ${value} (supported: ${supported.join(", ") || "none"})`;
+    : `unsupported ${what}: ${value} (supported: ${supported.join(", ") || "none"})${why === undefined ? "" : ` (${why})`}`;
 
 /** 0..1 -> `12.5 %`. */
 export const formatShare = (share: number): string => `${Number((100 * share).toFixed(1))} %`;

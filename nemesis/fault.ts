@@ -23,7 +23,7 @@ import type { Trigger } from "./schedule/schedule-options.js";
 import { listParams, type ParamSpec, type Values } from "./schedule/field.js";
 
 /** Faults that begin at the same time are numbered in this order. */
-const DEFINITIONS = {
+const BUILT_IN = {
   partition: PARTITION,
   kill: KILL,
   pause: PAUSE,
@@ -43,8 +43,14 @@ const DEFINITIONS = {
   add: ADD,
   promote: PROMOTE,
   maintenance: MAINTENANCE,
-  custom: CUSTOM,
 };
+
+const DEFINITIONS = { ...BUILT_IN, custom: CUSTOM };
+
+/** A kind of fault that users need not write. */
+export type BuiltInKind = keyof typeof BUILT_IN;
+
+export const BUILT_IN_KINDS = Object.keys(BUILT_IN) as readonly BuiltInKind[]; // the keys of a table with every such kind
 
 /** One of `FAULT_KINDS`. */
 export type FaultKind = keyof typeof DEFINITIONS;
@@ -66,6 +72,9 @@ type Fields = { readonly [kind in FaultKind]: (typeof DEFINITIONS)[kind]["fields
 
 /** A fault as plain data: `f` is its kind, which determines the other fields. */
 export type Fault = { [kind in FaultKind]: { readonly f: kind } & Values<Fields[kind]> }[FaultKind];
+
+/** Its kind, or the name of a user's fault. */
+export const nameFault = (fault: Fault): string => ("name" in fault ? fault.name : fault.f);
 
 /** A fault in a schedule. */
 export interface TimedFault {

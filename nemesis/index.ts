@@ -8,6 +8,7 @@
  */
 
 export { type Fault, FAULT_KINDS, type FaultKind, type TimedFault } from "./fault.js";
+export type { FaultSupport } from "./fault-support.js";
 export { heal } from "./heal.js";
 export { openDataDisk } from "./host/data-disk.js";
 export { createFailingCalls } from "./host/failing-calls.js";
@@ -17,7 +18,7 @@ export { createProcessGroupTarget, createProcessTarget } from "./host/process-gr
 export { createSlowDisk } from "./host/slow-disk.js";
 export { openSmallDisk } from "./host/small-disk.js";
 export { type UndoJournal, openUndoJournal } from "./host/undo-journal.js";
-export { listSupportedFaults } from "./inject/capabilities.js";
+export { describeSupport, listSupportedFaults } from "./inject/capabilities.js";
 export { createInjector } from "./inject/injector.js";
 export type { Address } from "./network/endpoint.js";
 export { openLinks } from "./network/links.js";

@@ -7,7 +7,7 @@
  */
 
 import { setMaxListeners } from "node:events";
-import { definitionOf, type TimedFault } from "./fault.js";
+import { definitionOf, nameFault, type TimedFault } from "./fault.js";
 import { Injector, type InjectorOptions } from "./inject/injector.js";
 import type { System, FaultDetails } from "./system.js";
 import { sleepUntil } from "./timeout.js";
@@ -123,7 +123,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
   };
 
   const run = async ({ id, atMs, forMs, after, withinMs, fault }: TimedFault): Promise<FaultOutcome> => {
-    const f = fault.f === "custom" ? fault.name : fault.f;
+    const f = nameFault(fault);
     const notBegun = (evidence: string): FaultOutcome => ({ id, f, begun: false, effective: false, evidence });
     let hasBegun = false;
     let hasFollowed = false;

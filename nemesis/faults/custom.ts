@@ -19,8 +19,10 @@ const fields = { name: NAME, who: NODES };
 export const CUSTOM: FaultDefinition<typeof fields> = {
   fields,
   findMissingCapability: ({ custom }) => (custom === undefined ? "the test defines no fault of its own" : null),
-  findUnsupportedOption: ({ custom = {} }, { name }) =>
-    Object.hasOwn(custom, name) ? null : `the test defines no fault ${name} (it has ${Object.keys(custom).join(", ")})`,
+  findUnsupportedOption: ({ own = [] }, { name }) => {
+    if (own.length === 0) return "the test defines no fault of its own";
+    return own.includes(name) ? null : `the test defines no fault ${name} (it has ${own.join(", ")})`;
+  },
   // Such as `custom expire-sessions n1`.
   parseSubject: (subject, options) => {
     const [name, ...nodes] = subject.trim().split(/\s+/);

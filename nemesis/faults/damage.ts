@@ -40,17 +40,13 @@ const damageFields = {
 /** Damage that a node finds on its disk after a crash. */
 export type Damage = Values<typeof damageFields>["damage"];
 
-/** The kinds of damage that every node supports; undefined: all. */
-const findSupported = (targets: readonly Target[], kind: Damage["kind"]) =>
-  targets.find(({ damages }) => damages?.includes(kind) === false)?.damages;
-
 /** The damage is permanent, except that a node which cannot start with it gets its files back when the fault ends. */
 export const DAMAGE: FaultDefinition<typeof damageFields> = {
   fields: damageFields,
   findMissingCapability: needNodeMethods({ damage: "damage the files of", kill: "kill", start: "start" }),
-  findUnsupportedOption: ({ targets }, { damage: { kind } }) =>
-    explainUnsupportedValue("damage", kind, findSupported(targets, kind)),
-  limitParams: ({ targets: [first] }) => ({ "damage.kinds": first?.damages }),
+  findUnsupportedOption: ({ damages, optionReasons }, { damage: { kind } }) =>
+    explainUnsupportedValue("damage", kind, damages, optionReasons?.[kind]),
+  limitParams: ({ damages }) => ({ "damage.kinds": damages }),
   parseSubject: parseNodes,
   halts: "down",
   place: (context) =>

@@ -44,21 +44,17 @@ type DiskFault = Values<typeof fields>;
 /** How a node's disk misbehaves until the fault ends. */
 export type DiskFailure = DiskFault["failure"];
 
-/** The failures that every node supports; undefined: all. */
-const findSupported = (targets: readonly Target[], kind: DiskFailure["kind"]) =>
-  targets.find(({ diskFailures }) => diskFailures?.includes(kind) === false)?.diskFailures;
-
 /** Share of the drawn slow disks whose node is killed meanwhile, if the schedule has kills. */
 const BEFORE_KILL_SHARE = 0.9;
 
 export const DISK: FaultDefinition<typeof fields> = {
   fields,
   findMissingCapability: needNodeMethods({ setDisk: "inject disk faults into" }),
-  findUnsupportedOption: ({ targets }, { failure: { kind } }) =>
-    explainUnsupportedValue("disk failure", kind, findSupported(targets, kind)),
-  limitParams: ({ targets: [first] }) => ({
+  findUnsupportedOption: ({ diskFailures, optionReasons }, { failure: { kind } }) =>
+    explainUnsupportedValue("disk failure", kind, diskFailures, optionReasons?.[kind]),
+  limitParams: ({ kinds, diskFailures }) => ({
     // If there is no disk fault at all, the refusal is about the one that needs the least.
-    "disk.failures": first?.setDisk === undefined ? ["slow"] : first.diskFailures,
+    "disk.failures": kinds.includes("disk") ? diskFailures : ["slow"],
   }),
   parseSubject: parseNodes,
   // A disk error may stop its node, and a stopped node has no clock and needs no CPU.

@@ -1,6 +1,7 @@
 /** Kills nodes, and restarts them when the fault ends. The evidence is the process state. */
 
 import { type FaultDefinition, needNodeMethods } from "../fault-definition.js";
+import type { FaultLimits } from "../fault-support.js";
 import { haltNodes } from "../inject/halt-nodes.js";
 import { createDraw, type LabelledDraw, pickOne, shuffle } from "../schedule/draw.js";
 import { planWindows } from "../schedule/fault-windows.js";
@@ -8,10 +9,10 @@ import { choice, type Drawn, type Field, optional } from "../schedule/field.js";
 import { TARGET_SHARES, drawMinoritySize, listTargetedGroups } from "../schedule/placement.js";
 import type { ScheduleOptions } from "../schedule/schedule-options.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
-import type { NodeSelector, System } from "../system.js";
+import type { NodeSelector } from "../system.js";
 
 const SIGNALS = ["SIGKILL", "SIGTERM"] as const;
-type Signal = (typeof SIGNALS)[number];
+export type Signal = (typeof SIGNALS)[number];
 
 /** With SIGTERM the injector waits until the node has exited. */
 export const signalField = (drawn?: Drawn<readonly Signal[]>): Field<Signal> => ({
@@ -19,10 +20,8 @@ export const signalField = (drawn?: Drawn<readonly Signal[]>): Field<Signal> => 
   words: { signal: (text) => text.toUpperCase().replace(/^(?!SIG)/, "SIG") },
 });
 
-export const findSignalProblem = ({ targets }: System, { signal }: { readonly signal?: Signal }): string | null =>
-  signal === "SIGTERM" && targets.some((target) => target.terminate === undefined)
-    ? "no way to terminate a node with SIGTERM"
-    : null;
+export const findSignalProblem = ({ signals }: FaultLimits, { signal }: { readonly signal?: Signal }): string | null =>
+  signal === "SIGTERM" && signals?.includes(signal) === false ? "no way to terminate a node with SIGTERM" : null;
 
 const fields = { who: NODES, signal: optional(signalField({ param: "kill.signals", from: ["SIGKILL"] }), "SIGKILL") };
 

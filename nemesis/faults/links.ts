@@ -1,13 +1,14 @@
 /** Slows down links or changes what they carry. The evidence are the counters of the links. */
 
 import { explainUnsupportedValue, type FaultDefinition, formatShare } from "../fault-definition.js";
+import type { FaultLimits } from "../fault-support.js";
 import { breakLinks, type Count } from "../inject/break-links.js";
 import { unsupported } from "../inject/injection-context.js";
 import { interpolate } from "../schedule/draw.js";
 import { choice, type Field, type Fields, group, ms, number, optional, share, type Values } from "../schedule/field.js";
 import { placeOnLinks } from "../schedule/placement.js";
 import { LINKS, parseLinks } from "../schedule/target-fields.js";
-import { CLIENTS, DISTRIBUTIONS, type LinkName, type Network, type PacketEffects, type System } from "../system.js";
+import { CLIENTS, DISTRIBUTIONS, type LinkName, type Network, type PacketEffects } from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
 
 interface LinkFault<F extends Fields>
@@ -45,10 +46,10 @@ const defineLinkFault = <F extends Fields>({ method, apply, counts, ...rest }: L
 });
 
 const explainUnshapedClients = (
-  { network }: System,
+  { shapesClients }: FaultLimits,
   { links }: { readonly links: readonly LinkName[] },
 ): string | null =>
-  network?.shapesClients === false && links.some(({ from }) => from === CLIENTS)
+  shapesClients === false && links.some(({ from }) => from === CLIENTS)
     ? `what ${CLIENTS} send cannot be delayed or limited here, only what they receive`
     : null;
 
@@ -69,9 +70,9 @@ export const DELAY = defineLinkFault({
     ),
   },
   method: "delay",
-  findUnsupportedOption: (system, fault) =>
-    explainUnshapedClients(system, fault) ??
-    explainUnsupportedValue("delay distribution", fault.distribution ?? "uniform", system.network?.distributions),
+  findUnsupportedOption: (limits, fault) =>
+    explainUnshapedClients(limits, fault) ??
+    explainUnsupportedValue("delay distribution", fault.distribution ?? "uniform", limits.distributions),
   apply: (network, { from, to }, delay) =>
     network.delay?.(
       from,
@@ -136,14 +137,14 @@ const effectsField: Field<PacketEffects> = {
 export const PACKET = defineLinkFault({
   fields: { links: LINKS, effects: effectsField },
   method: "packet",
-  findUnsupportedOption: ({ network }, { effects }) => {
+  findUnsupportedOption: ({ packetEffects }, { effects }) => {
     const wanted = EFFECT_NAMES.filter((effect) => (effects[effect] ?? 0) > 0);
-    const problems = wanted.map((effect) => explainUnsupportedValue("packet effect", effect, network?.packetEffects));
+    const problems = wanted.map((effect) => explainUnsupportedValue("packet effect", effect, packetEffects));
     return problems.find((problem) => problem !== null) ?? null;
   },
-  limitParams: ({ network }) =>
+  limitParams: ({ packetEffects }) =>
     Object.fromEntries(
-      EFFECT_NAMES.filter((effect) => network?.packetEffects?.includes(effect) === false).map((effect) => [
+      EFFECT_NAMES.filter((effect) => packetEffects?.includes(effect) === false).map((effect) => [
         `packet.${effect}`,
         [0, 0],
       ]),

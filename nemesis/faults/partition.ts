@@ -4,6 +4,7 @@
  */
 
 import type { FaultDefinition, HaltedPeriod, PlacementContext, StatementOptions } from "../fault-definition.js";
+import { describeLimits } from "../fault-support.js";
 import { breakLinks } from "../inject/break-links.js";
 import { type InjectionContext, unsupported } from "../inject/injection-context.js";
 import { createDraw, pickOne, shuffle } from "../schedule/draw.js";
@@ -64,9 +65,9 @@ export const PARTITION: FaultDefinition<typeof fields> = {
   fields,
   findMissingCapability: ({ network }) =>
     network === undefined ? "the system has no network to inject faults into" : null,
-  findUnsupportedOption: (system, { grudge, mode = "drop" }) => {
-    if (grudge === "isolate-leader" && system.leader === undefined) return "the system does not report its leader";
-    return mode === "drop" || system.network?.cutModes?.includes(mode) === true
+  findUnsupportedOption: ({ hasLeader, cutModes }, { grudge, mode = "drop" }) => {
+    if (grudge === "isolate-leader" && !hasLeader) return "the system does not report its leader";
+    return mode === "drop" || cutModes?.includes(mode) === true
       ? null
       : `the network does not support cut mode "${mode}"`;
   },
@@ -182,7 +183,8 @@ async function cutLinks(context: InjectionContext, fault: Values<typeof fields>)
   const { shape, grudge, mode = "drop", flap } = fault;
   const { network, targets } = context.system;
   const why =
-    PARTITION.findMissingCapability(context.system) ?? PARTITION.findUnsupportedOption?.(context.system, fault);
+    PARTITION.findMissingCapability(context.system) ??
+    PARTITION.findUnsupportedOption?.(describeLimits(context.system), fault);
   if (network === undefined || typeof why === "string") return unsupported(`${why}`);
   const resolved = grudge === "isolate-leader" ? await context.resolveNodes("leader") : { nodes: [] };
   if ("why" in resolved) return unsupported(resolved.why);

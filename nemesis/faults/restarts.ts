@@ -89,7 +89,7 @@ const TURN_MS = 700;
 export const ROLLING: FaultDefinition<typeof rollingFields> = {
   fields: rollingFields,
   findMissingCapability: needNodeMethods({ kill: "kill", start: "start" }),
-  findUnsupportedOption: (system, { signal = "SIGTERM" }) => findSignalProblem(system, { signal }),
+  findUnsupportedOption: (limits, { signal = "SIGTERM" }) => findSignalProblem(limits, { signal }),
   parseSubject: parseNodes,
   halts: "down",
   place: (context) =>

@@ -7,7 +7,7 @@
 
 import { interpolate, interpolateScale, createDraw, shuffle } from "./draw.js";
 import type { FaultKind } from "../fault.js";
-import type { ScheduleOptions } from "./schedule-options.js";
+import { listScheduledKinds, type ScheduleOptions } from "./schedule-options.js";
 
 export interface FaultWindow {
   readonly atMs: number;
@@ -22,10 +22,12 @@ const JOIN_RATE = 0.35;
 
 /** Returns at least one window for every requested kind. */
 export function planWindows(kind: FaultKind, options: ScheduleOptions): readonly FaultWindow[] {
-  const { timing = "intervals", kinds } = options;
+  const { timing = "intervals" } = options;
   if (timing === "phases") return planPhase(kind, options);
   if (timing === "cycle")
-    return planJointTimeline(options).filter((_, i) => drawTurn(kind, options) === i % kinds.length);
+    return planJointTimeline(options).filter(
+      (_, i) => drawTurn(kind, options) === i % listScheduledKinds(options).length,
+    );
   if (timing === "mix")
     return planJointTimeline(options).flatMap((window, i) => planMixedWindow(kind, options, window, i));
   return planTimeline(kind, options);
@@ -64,16 +66,16 @@ function planTimeline(
  * drawn.
  */
 function planJointTimeline(options: ScheduleOptions): readonly FaultWindow[] {
-  const intervalMs = Math.min(options.intervalMs, (0.55 * options.durationMs) / options.kinds.length);
-  const longestMs = (0.6 * options.durationMs) / options.kinds.length;
+  const intervalMs = Math.min(options.intervalMs, (0.55 * options.durationMs) / listScheduledKinds(options).length);
+  const longestMs = (0.6 * options.durationMs) / listScheduledKinds(options).length;
   const [low, high] = (options.lengthMs ?? []).map((ms) => Math.min(ms, longestMs));
   const lengthMs = low === undefined || high === undefined ? undefined : ([low, high] as const);
   return planTimeline("joint", { ...options, intervalMs, lengthMs });
 }
 
 /** Position of a kind in the random order of kinds. */
-const drawTurn = (kind: FaultKind, { kinds, seed }: ScheduleOptions): number =>
-  shuffle(kinds, createDraw(seed, 0, "joint"), "kinds").indexOf(kind);
+const drawTurn = (kind: FaultKind, options: ScheduleOptions): number =>
+  shuffle(listScheduledKinds(options), createDraw(options.seed, 0, "joint"), "kinds").indexOf(kind);
 
 function planMixedWindow(
   kind: FaultKind,
@@ -81,7 +83,7 @@ function planMixedWindow(
   window: FaultWindow,
   index: number,
 ): readonly FaultWindow[] {
-  if (index % options.kinds.length === drawTurn(kind, options)) return [window];
+  if (index % listScheduledKinds(options).length === drawTurn(kind, options)) return [window];
   const pick = createDraw(options.seed, index, `joint/${kind}`);
   if (pick("joins") >= JOIN_RATE) return [];
   const forMs = Math.ceil(window.forMs * interpolate(0.5, 1, pick("length")));
@@ -89,7 +91,7 @@ function planMixedWindow(
 }
 
 function planPhase(kind: FaultKind, options: ScheduleOptions): readonly FaultWindow[] {
-  const durationMs = options.durationMs / options.kinds.length;
+  const durationMs = options.durationMs / listScheduledKinds(options).length;
   const startMs = Math.round(drawTurn(kind, options) * durationMs);
   return planTimeline(kind, { ...options, durationMs }).map(({ atMs, forMs }) => ({ atMs: startMs + atMs, forMs }));
 }

@@ -1,6 +1,6 @@
 /** Options of `drawSchedule` and their validation. */
 
-import type { FaultKind } from "../fault.js";
+import type { BuiltInKind, FaultKind } from "../fault.js";
 import type { NodeName } from "../system.js";
 import type { FaultParams } from "./field.js";
 import { NODES_MIN, type PartitionShape } from "./grudge.js";
@@ -18,10 +18,10 @@ export type Trigger = (typeof TRIGGERS)[number];
 
 /** What `drawSchedule` chooses from. The same options give the same schedule. */
 export interface ScheduleOptions {
-  readonly kinds: readonly FaultKind[];
+  readonly kinds: readonly BuiltInKind[];
   /** Shapes that partitions use in turn, in random order. */
   readonly partitions: readonly PartitionShape[];
-  /** For the kind "custom": the names of the faults. */
+  /** The names of the user's faults, which are drawn besides `kinds`. */
   readonly custom?: readonly string[];
   readonly nodes: readonly NodeName[];
   readonly seed: number;
@@ -88,3 +88,7 @@ export const listUsableShapes = (options: ScheduleOptions): readonly PartitionSh
 };
 
 export const hasDatacenters = ({ datacenters = [] }: ScheduleOptions): boolean => datacenters.length > 1;
+
+/** The kinds that share the run. The user's faults count as one kind, the last. */
+export const listScheduledKinds = ({ kinds, custom = [] }: ScheduleOptions): readonly FaultKind[] =>
+  custom.length === 0 ? kinds : [...kinds, "custom"];

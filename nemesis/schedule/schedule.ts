@@ -6,19 +6,30 @@
  * prefer links with traffic.
  */
 
-import { definitionOf, type Fault, FAULT_KINDS, type FaultKind, type TimedFault } from "../fault.js";
+import {
+  BUILT_IN_KINDS,
+  type BuiltInKind,
+  definitionOf,
+  type Fault,
+  FAULT_KINDS,
+  type FaultKind,
+  type TimedFault,
+} from "../fault.js";
 import { type HaltedPeriod, HALTS } from "../fault-definition.js";
 import { drawFields } from "./field.js";
 import { limitWriteWait } from "./placement.js";
-import { hasDatacenters, type ScheduleOptions } from "./schedule-options.js";
+import { hasDatacenters, listScheduledKinds, type ScheduleOptions } from "./schedule-options.js";
 
 export type Schedule =
   | { readonly ok: true; readonly faults: readonly TimedFault[] }
   | { readonly ok: false; readonly problems: readonly string[] };
 
-/** Kinds that `drawSchedule` supports, besides custom ones. */
-export const DRAWN_KINDS: readonly FaultKind[] = FAULT_KINDS.filter(
-  (kind) => kind !== "custom" && definitionOf(kind).place !== undefined,
+/** One of `DRAWN_KINDS`. */
+export type DrawnKind = Exclude<BuiltInKind, "add">;
+
+/** The built-in kinds that `drawSchedule` supports. */
+export const DRAWN_KINDS: readonly DrawnKind[] = BUILT_IN_KINDS.filter(
+  (kind): kind is DrawnKind => definitionOf(kind).place !== undefined,
 );
 
 /** Draws at least one fault of every kind. Reports all invalid options at once. */
@@ -27,7 +38,7 @@ export function drawSchedule(options: ScheduleOptions): Schedule {
   if (problems.length > 0) return { ok: false, problems };
   const unsorted = drawFaults(options);
   const drawnKinds = new Set(unsorted.map(({ fault }) => fault.f));
-  const missing = options.kinds.filter((kind) => !drawnKinds.has(kind));
+  const missing = listScheduledKinds(options).filter((kind) => !drawnKinds.has(kind));
   if (missing.length > 0) {
     const why = "no time is left in which the nodes are up; take a longer run or fewer kinds that take nodes down";
     return { ok: false, problems: missing.map((kind) => `${kind}: ${why}`) };
@@ -53,7 +64,8 @@ function drawFaults(options: ScheduleOptions): readonly DrawnFault[] {
     const { halts } = definitionOf(kind);
     return halts === undefined ? HALTS.length : HALTS.indexOf(halts);
   };
-  const kinds = FAULT_KINDS.filter((kind) => options.kinds.includes(kind)).toSorted((a, b) => rank(a) - rank(b));
+  const scheduled = listScheduledKinds(options);
+  const kinds = FAULT_KINDS.filter((kind) => scheduled.includes(kind)).toSorted((a, b) => rank(a) - rank(b));
   return kinds.flatMap((kind) => {
     const definition = definitionOf(kind);
     const { halts: halt } = definition;
@@ -81,9 +93,9 @@ const DURATION_MIN_MS = 100;
 /** Describes every invalid option; empty if a schedule can be drawn. */
 function findOptionProblems(options: ScheduleOptions): string[] {
   const { kinds, nodes, durationMs, intervalMs, seed } = options;
-  if (kinds.length === 0) return [];
+  if (listScheduledKinds(options).length === 0) return [];
   const problems: string[] = [];
-  const unknown = kinds.filter((kind) => !DRAWN_KINDS.includes(kind) && kind !== "custom");
+  const unknown = kinds.filter((kind) => !DRAWN_KINDS.some((drawn) => drawn === kind));
   for (const kind of unknown)
     problems.push(`kinds: "${kind}" cannot be drawn (expected some of ${DRAWN_KINDS.join(", ")})`);
   if (nodes.length === 0) problems.push("nodes: expected at least one node");

@@ -5,7 +5,7 @@
 import { spawn } from "node:child_process";
 import { Command } from "commander";
 import {
-  listSupportedFaults,
+  describeSupport,
   runSchedule,
   type ScheduleEvent,
   type ScheduleResult,
@@ -18,6 +18,7 @@ import {
 } from "../../nemesis/index.js";
 import { TIMINGS } from "../../nemesis/schedule/schedule-options.js";
 import { type ProcessTarget, readGroupState } from "../../nemesis/host/process-group.js";
+import { BUILT_IN_KINDS } from "../../nemesis/fault.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { readOwnGroup } from "../../nemesis/host/process-group.js";
 import { type NemesisFlags, readNemesisFlags } from "../config/nemesis-flags.js";
@@ -186,12 +187,13 @@ function planSchedule(flags: Flags, system: System, problems: string[]): Schedul
       ? Math.floor(Math.random() * 2 ** 32)
       : parseValue("--seed", flags.seed, integer({ min: 0, max: Number.MAX_SAFE_INTEGER }), problems);
   const schedule = readFaults(flags, system, { seed, durationMs }, problems);
+  const support = describeSupport(system);
   const reasons = new Set<string>();
   for (const timed of schedule) {
-    const why = explainUnsupported(system, timed);
+    const why = explainUnsupported(support, timed);
     if (why !== null) reasons.add(`${timed.fault.f}: ${why}${why.includes("start") ? " (use --start)" : ""}`);
   }
-  if (reasons.size > 0) problems.push(...reasons, `supported faults: ${listSupportedFaults(system).join(", ")}`);
+  if (reasons.size > 0) problems.push(...reasons, `supported faults: ${support.kinds.join(", ")}`);
   return { schedule, seed, durationMs };
 }
 
@@ -222,7 +224,7 @@ function readFaults(
   const { faults: kinds, partitions, intervalMs, timing, params } = drawn;
   if (problems.length > before) return [];
   const drawnSchedule = drawSchedule({
-    kinds,
+    kinds: kinds.flatMap((kind) => BUILT_IN_KINDS.filter((one) => one === kind)),
     partitions,
     nodes,
     seed,

@@ -1,5 +1,6 @@
 /** The configuration of a test run, as plain data. `config.json` contains exactly this, and suffices to repeat the run. */
 
+import type { ExternalHardware } from "../cluster/fault-support.js";
 import { CLAIM_NAMES, type ClaimName } from "../../checker/judge.js";
 import type { FaultKind, TimedFault } from "../../nemesis/fault.js";
 import type { PartitionShape } from "../../nemesis/schedule/grudge.js";
@@ -41,11 +42,6 @@ export interface ExternalProtocol {
   readonly hasMaintenance?: true;
   /** How clock faults and disk errors can be injected into its nodes. Absent: they cannot. */
   readonly hardware?: ExternalHardware;
-}
-
-export interface ExternalHardware {
-  readonly clock?: "libfaketime";
-  readonly disk?: "libfiu" | "tmpfs";
 }
 
 /** What reports say about the database of a run, so that they need not know any database. */

@@ -14,7 +14,8 @@ import { expandDefinition, findNodeProblems, needsNamespaces } from "./node-defi
 import { CYCLE_WORKLOADS } from "../workload/cycles.js";
 import { definitionOf, isRegister, methodsOf, WORKLOAD_NAMES, type WorkloadName } from "../workload/workload.js";
 import { parseDatabase } from "./database-schema.js";
-import { type ClaimName, type ExternalHardware, type ExternalProtocol, type WorkloadConfig } from "./config.js";
+import type { ExternalHardware } from "../cluster/fault-support.js";
+import { type ClaimName, type ExternalProtocol, type WorkloadConfig } from "./config.js";
 import { type ParseResult, parseRunFlags, type RunFlags, type TestConfig } from "./flags.js";
 import { findRepeatedNames, invalidValue } from "./invalid-value.js";
 import { formatList, toKebabCase } from "../../checker/base/text.js";

@@ -2,9 +2,10 @@
 
 import { accessSync, closeSync, constants, mkdirSync, openSync, readSync } from "node:fs";
 import { join, resolve } from "node:path";
-import type { FaultKind, System, UndoJournal } from "../../nemesis/index.js";
+import type { FaultKind, FaultSupport, System, UndoJournal } from "../../nemesis/index.js";
 import { REAL_TIME } from "../../nemesis/time.js";
 import type { LaunchCommand } from "../definition/database.js";
+import { describeProcessSupport } from "../cluster/fault-support.js";
 import { Guardian } from "../cluster/guardian.js";
 import type { HardwareFaults, NodeHardware } from "../cluster/node-hardware.js";
 import { MaelstromClient, type MaelstromClientOptions, type MalformedReply } from "./client.js";
@@ -69,6 +70,17 @@ const SILENT_FOR_MS = 1000;
 const SILENCE_TIMEOUT_MS = 10_000;
 /** Per operation and pair of nodes. Flooding with an acknowledgement for each message needs about two. */
 const MESSAGES_MAX = 100;
+
+const HARDWARE = { clock: "libfaketime", disk: "libfiu" } as const;
+
+/** The simulated network carries messages, not bytes. */
+const BYTE_FAULTS: readonly FaultKind[] = ["bandwidth", "slow-close", "corrupt"];
+
+/** The faults that a `MaelstromCluster` will support. */
+export function describeMaelstromSupport(): FaultSupport {
+  const support = describeProcessSupport({ network: "namespaces", hardware: HARDWARE, hasLeader: false, more: [] });
+  return { ...support, kinds: support.kinds.filter((kind) => !BYTE_FAULTS.includes(kind)) };
+}
 
 export class MaelstromCluster implements TestCluster {
   readonly nodes: readonly { readonly name: string }[];
@@ -272,11 +284,10 @@ export class MaelstromCluster implements TestCluster {
     const { openExternalHardware } = await import("../cluster/external-hardware.js");
     for (const [index, name] of nodes.entries()) {
       const spec = { name, index, host: "", port: 0, dataDir: this.#dataDir(name), peers: [] };
-      const config = { clock: "libfaketime", disk: "libfiu" } as const;
       const pid = (): number | null => this.#node(name).pid;
       const processes = () => this.#node(name).group.processes();
       const host = { pid, processes, ready: () => null, journal, logFile: this.#logFile(name) };
-      this.#hardware.set(name, await openExternalHardware({ ...host, spec, config, faultKinds, dir, seed }));
+      this.#hardware.set(name, await openExternalHardware({ ...host, spec, config: HARDWARE, faultKinds, dir, seed }));
     }
   }
 

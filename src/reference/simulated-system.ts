@@ -1,7 +1,8 @@
 /** The faults that the nemesis can inject into a simulated cluster. */
 
 import type { LinkCounters } from "../../nemesis/system.js";
-import type { Network, System, Target, Time } from "../../nemesis/index.js";
+import { BUILT_IN_KINDS } from "../../nemesis/fault.js";
+import type { FaultKind, FaultSupport, Network, System, Target, Time } from "../../nemesis/index.js";
 import { sampleDelayMs } from "../../nemesis/network/latency.js";
 import { latestLeader, leaderTerm } from "./leadership.js";
 import type { Leadership } from "../config/mode.js";
@@ -19,6 +20,31 @@ export interface SimulatedSystemOptions {
   /** Called when a node was killed, to break its connections. */
   readonly onDown: (node: string) => void;
 }
+
+const KINDS: readonly FaultKind[] = [
+  "partition",
+  "kill",
+  "pause",
+  "delay",
+  "packet",
+  "crash-loop",
+  "rolling",
+  "disk",
+  "wipe",
+];
+
+/** What `createSimulatedSystem` will support. `more`: what the mode offers of remove, add and promote. */
+export const describeSimulatedSupport = ({
+  hasLeader,
+  more,
+}: {
+  readonly hasLeader: boolean;
+  readonly more: readonly FaultKind[];
+}): FaultSupport => ({
+  kinds: BUILT_IN_KINDS.filter((kind) => KINDS.includes(kind) || more.includes(kind)),
+  hasLeader,
+  diskFailures: ["slow"],
+});
 
 export function createSimulatedSystem(options: SimulatedSystemOptions): System {
   const { sim, nodes, leadership, adminSupport, onDown } = options;

@@ -1,11 +1,11 @@
 /** Draws the fault schedule of a run, and checks that its cluster supports the faults. */
 
-import { listSupportedFaults, drawSchedule, type Fault, type System, type TimedFault } from "../../nemesis/index.js";
+import { drawSchedule, type FaultSupport, type TimedFault } from "../../nemesis/index.js";
 import { listSupportedParams, explainUnsupported } from "../../nemesis/inject/capabilities.js";
-import { explainNoSlowDisk } from "../../nemesis/host/slow-disk.js";
-import { createDryRunSystem, findHardwareFaultProblem } from "./capabilities.js";
-import { leadershipOf, modeOf } from "../config/modes.js";
-import { SimulatedCluster } from "../reference/simulated-cluster.js";
+import { describeAttachedSupport, describeProcessSupport } from "../cluster/fault-support.js";
+import { leadershipOf, modeOf, supportsMembershipChange, supportsPromotion } from "../config/modes.js";
+import { describeMaelstromSupport } from "../maelstrom/cluster.js";
+import { describeSimulatedSupport } from "../reference/simulated-system.js";
 import type { FaultSchedule } from "../config/config.js";
 import type { DatacenterConfig } from "../config/datacenters.js";
 import type { ParseResult, TestConfig } from "../config/flags.js";
@@ -27,8 +27,8 @@ export function drawFaultSchedule(test: TestConfig): ParseResult<FaultSchedule> 
   if (kinds.length === 0) return { ok: true, value: { format: 1, faults: [] } };
   const hub = test.protocol.mode === "external" ? undefined : modeOf(test.protocol).hub?.(test.protocol);
   const drawn = drawSchedule({
-    kinds,
-    custom,
+    kinds: kinds.filter((kind) => kind !== "custom"),
+    custom: kinds.includes("custom") ? custom : [],
     partitions,
     nodes: test.nodes,
     seed: test.seed,
@@ -44,7 +44,7 @@ export function drawFaultSchedule(test: TestConfig): ParseResult<FaultSchedule> 
     target,
     after,
     // Effects that the nodes and the network do not support are not drawn, unless they were chosen explicitly.
-    params: { ...listSupportedParams(createSystem(test)), ...params },
+    params: { ...listSupportedParams(describeTestSupport(test)), ...params },
   });
   if (!drawn.ok)
     return { ok: false, problems: drawn.problems.map((problem) => `--nemesis ${kinds.join(",")}: ${problem}`) };
@@ -59,54 +59,44 @@ const groupsOf = ({ nodes }: DatacenterConfig, between: readonly string[] = Obje
 type Tested = Pick<TestConfig, "nodes" | "protocol" | "simulated" | "network"> &
   Partial<Pick<TestConfig, "nemesis" | "maelstrom">>;
 
-/** Has the operations that the cluster will have, and the names of the test's own faults. */
-export function createSystem(test: Tested): System {
-  const never = (): Promise<never> => Promise.reject(new Error("a dry-run system cannot inject faults"));
-  const custom = test.nemesis?.custom?.map((name) => [name, never] as const);
-  return { ...createClusterSystem(test), ...(custom && { custom: Object.fromEntries(custom) }) };
+/** The faults that the cluster will support, and the names of the test's own. */
+export function describeTestSupport(test: Tested): FaultSupport {
+  const own = test.nemesis?.custom;
+  return { ...describeClusterSupport(test), ...(own && { own }) };
 }
 
-function createClusterSystem({ nodes, protocol, simulated, network, maelstrom }: Tested): System {
-  if (maelstrom !== undefined) {
-    const system = createDryRunSystem(nodes, { mode: "external", hardware: { clock: "libfaketime", disk: "libfiu" } });
-    return {
-      ...system,
-      network: { ...system.network!, bandwidth: undefined, slowClose: undefined, corrupt: undefined },
-    };
-  }
-  if (simulated !== true || protocol.mode === "external") return createDryRunSystem(nodes, protocol, network);
-  return new SimulatedCluster({ nodes, protocol, seed: 0 }).system;
-}
-
-/** Why such a fault cannot be injected into the hardware of an external database, as an addition to the general reason. */
-function explainHardwareProblem({ protocol, network }: Tested, fault: Fault): string {
-  const kind = fault.f;
-  if (protocol.mode !== "external" || (kind !== "clock" && kind !== "disk" && kind !== "damage")) return "";
-  if (network === "hosts" || protocol.attached !== undefined) return "";
-  const undeclared =
-    protocol.image === undefined
-      ? `the database definition has no hardware.${kind}`
-      : "no library can be loaded into the programs of a container image";
-  const why =
-    fault.f === "disk" && fault.failure.kind === "slow"
-      ? (findHardwareFaultProblem(kind, protocol.hardware) ?? explainNoSlowDisk())
-      : kind !== "damage" && protocol.hardware?.[kind] === undefined
-        ? undeclared
-        : findHardwareFaultProblem(kind, protocol.hardware);
-  return why === null ? "" : ` (${why})`;
+function describeClusterSupport({ nodes, protocol, simulated, network, maelstrom }: Tested): FaultSupport {
+  if (maelstrom !== undefined) return describeMaelstromSupport();
+  const hasLeader = leadershipOf(protocol) !== "none";
+  const more = [
+    ...(supportsMembershipChange(protocol, nodes.length) ? (["remove", "add"] as const) : []),
+    ...(supportsPromotion(protocol) ? (["promote"] as const) : []),
+  ];
+  if (protocol.mode !== "external")
+    return simulated === true
+      ? describeSimulatedSupport({ hasLeader, more })
+      : describeProcessSupport({ network: network ?? "links", hardware: "reference", hasLeader, more });
+  if (protocol.attached !== undefined) return describeAttachedSupport(protocol.attached, hasLeader);
+  return describeProcessSupport({
+    network: network ?? "namespaces",
+    hardware: protocol.hardware ?? {},
+    hasLeader,
+    more: protocol.hasMaintenance === true ? [...more, "maintenance"] : more,
+    hasOwnFiles: protocol.image !== undefined,
+  });
 }
 
 /** The reasons why this cluster does not support the schedule, without duplicates. */
 export function findUnsupportedFaults(test: Tested, faults: readonly TimedFault[]): string[] {
-  const system = createSystem(test);
+  const support = describeTestSupport(test);
   const isAttached = test.protocol.mode === "external" && test.protocol.attached !== undefined;
-  const support = isAttached
-    ? "a running cluster supports kill and pause, with --node-command kill=... and start=..., or pause=... and resume=..."
-    : `${test.simulated === true ? "a simulated cluster" : "this cluster"} supports ${listSupportedFaults(system).join(", ")}`;
+  const cluster = test.simulated === true ? "a simulated cluster" : "this cluster";
+  // The reasons of a running cluster say what it supports.
+  const supported = isAttached ? "" : `; ${cluster} supports ${[...support.kinds, ...(support.own ?? [])].join(", ")}`;
   const reasons = new Set<string>();
   for (const timed of faults) {
-    const why = explainUnsupported(system, timed);
-    if (why !== null) reasons.add(`${timed.fault.f}: ${why}${explainHardwareProblem(test, timed.fault)}; ${support}`);
+    const why = explainUnsupported(support, timed);
+    if (why !== null) reasons.add(`${timed.fault.f}: ${why}${supported}`);
   }
   if (typeof leadershipOf(test.protocol) === "object" && faults.some(({ after }) => after === "election"))
     reasons.add(`after election: --mode ${test.protocol.mode} has no elections`);

@@ -2,13 +2,13 @@
 
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import type { FaultKind } from "../../nemesis/index.js";
-import { listSupportedFaults, listSupportedParams } from "../../nemesis/inject/capabilities.js";
+import { listSupportedParams } from "../../nemesis/inject/capabilities.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
 import type { ParseResult, RunFlags, TestConfig } from "../config/flags.js";
 import { NEMESIS_OPTIONS } from "../config/nemesis-flags.js";
 import type { Hazard } from "../definition/database.js";
 import type { Database } from "../run/database.js";
-import { createSystem, drawFaultSchedule } from "./fault-schedule.js";
+import { describeTestSupport, drawFaultSchedule } from "./fault-schedule.js";
 
 /** A hazard is a whole kind, or those of its faults in which a parameter has one of these values. */
 const HAZARDOUS: {
@@ -52,15 +52,15 @@ export function listPossibleFaults(database: Database, flags: RunFlags, calm: Te
   const isTolerated = (hazard: string): boolean =>
     withFaults.some((one) => one === hazard) && (calm.nodes.length > 2 || !["wipe", "file-damage"].includes(hazard));
   const avoided = Object.entries(HAZARDOUS).flatMap(([hazard, faults]) => (isTolerated(hazard) ? [] : faults));
-  const system = createSystem(calm);
+  const support = describeTestSupport(calm);
   const supported: ReturnType<typeof listSupportedParams> = {
-    ...listSupportedParams(system),
+    ...listSupportedParams(support),
     // Listed separately, because the supported parameters are also the defaults, and the default mode is drop.
-    "partition.modes": system.network?.cutModes ?? ["drop"],
+    "partition.modes": support.cutModes ?? ["drop"],
   };
-  const kinds = listSupportedFaults(system).filter(
+  const kinds = DRAWN_KINDS.filter(
     (kind) =>
-      DRAWN_KINDS.includes(kind) &&
+      support.kinds.includes(kind) &&
       !excluded.includes(kind) &&
       !avoided.some((hazard) => hazard.kind === kind && hazard.param === undefined),
   );

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { listSupportedFaults } from "../../nemesis/index.js";
-import { createDryRunSystem } from "../../src/spec/capabilities.js";
+import { describeProcessSupport } from "../../src/cluster/fault-support.js";
 import { startReferenceCluster } from "../../src/reference/cluster.js";
 import { leaderConfig } from "../replica/protocol/single-node.js";
 import { repeatUntil, freshDir, isDecided, kvtest, listProcesses, kvtestHere } from "../cli/kvtest.js";
@@ -26,7 +26,7 @@ test("clients and peers connect directly, and no network faults are supported", 
   });
   try {
     expect(listSupportedFaults(cluster.system)).toEqual(
-      listSupportedFaults(createDryRunSystem(nodes, protocol, "direct")),
+      describeProcessSupport({ network: "direct", hardware: "reference", hasLeader: true, more: [] }).kinds,
     );
     expect(cluster.system.network).toBeUndefined();
     for (const node of nodes) expect(cluster.addressOf(node)).toEqual(cluster.directAddressOf(node));

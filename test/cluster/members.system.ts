@@ -4,11 +4,10 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { listSupportedFaults } from "../../nemesis/inject/capabilities.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { createInjector } from "../../nemesis/inject/injector.js";
 import type { InjectionResult } from "../../nemesis/system.js";
-import { createDryRunSystem } from "../../src/spec/capabilities.js";
+import { describeTestSupport } from "../../src/spec/fault-schedule.js";
 import { Cluster } from "../../src/cluster/cluster.js";
 import { startReferenceCluster } from "../../src/reference/cluster.js";
 import type { Json, ProtocolConfig } from "../../src/replica/protocol/wire.js";
@@ -99,9 +98,7 @@ test("a follower can be promoted in leader mode with failover", async () => {
 test("a mode supports only the membership faults that it can execute", () => {
   const nodes = ["n1", "n2", "n3", "n4"];
   const listAdminFaults = (protocol: ProtocolConfig): string[] =>
-    listSupportedFaults(createDryRunSystem(nodes, protocol)).filter((kind) =>
-      ["remove", "add", "promote"].includes(kind),
-    );
+    describeTestSupport({ nodes, protocol }).kinds.filter((kind) => ["remove", "add", "promote"].includes(kind));
   expect(listAdminFaults(quorumConfig({ replicas: 3 }))).toEqual(["remove", "add"]);
   expect(listAdminFaults(quorumConfig({ replicas: 4 }))).toEqual([]);
   expect(listAdminFaults(quorumConfig())).toEqual([]);

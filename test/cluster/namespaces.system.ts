@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { listSupportedFaults, createInjector, openUndoJournal, explainNoNamespaces } from "../../nemesis/index.js";
 import { readUndoJournal } from "../../nemesis/host/undo-journal.js";
-import { createDryRunSystem } from "../../src/spec/capabilities.js";
+import { describeProcessSupport } from "../../src/cluster/fault-support.js";
 import { startReferenceCluster } from "../../src/reference/cluster.js";
 import { leaderConfig } from "../replica/protocol/single-node.js";
 import { repeatUntil, freshDir, isDecided, kvtest, listProcesses, kvtestHere } from "../cli/kvtest.js";
@@ -37,7 +37,7 @@ test.runIf(can)(
     });
     try {
       expect(listSupportedFaults(cluster.system)).toEqual(
-        listSupportedFaults(createDryRunSystem(nodes, protocol, "namespaces")),
+        describeProcessSupport({ network: "namespaces", hardware: "reference", hasLeader: true, more: [] }).kinds,
       );
       expect(cluster.directAddressOf("n1").host).not.toBe("127.0.0.1");
       const injector = createInjector(cluster.system);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { listSupportedFaults, explainUnsupported } from "../../../nemesis/inject/capabilities.js";
+import { describeSupport, listSupportedFaults, explainUnsupported } from "../../../nemesis/inject/capabilities.js";
 import { FAULT_KINDS, type Fault } from "../../../nemesis/fault.js";
 import type { System, Target } from "../../../nemesis/system.js";
 
@@ -8,7 +8,7 @@ const target = (name: string, capabilities: readonly (keyof Target)[]): Target =
   name,
   ...Object.fromEntries(capabilities.map((capability) => [capability, never])),
 });
-const why = (system: System, fault: Fault): string | null => explainUnsupported(system, { fault });
+const why = (system: System, fault: Fault): string | null => explainUnsupported(describeSupport(system), { fault });
 
 test("a kind is supported if every node can apply and undo it", () => {
   const pausable = ["pause", "resume", "state"] as const;

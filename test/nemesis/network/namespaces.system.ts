@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { explainUnsupported } from "../../../nemesis/inject/capabilities.js";
+import { describeSupport, explainUnsupported } from "../../../nemesis/inject/capabilities.js";
 import { CLIENTS } from "../../../nemesis/system.js";
 import type { Fault } from "../../../nemesis/fault.js";
 import { createInjector } from "../../../nemesis/inject/injector.js";
@@ -186,7 +186,7 @@ test.runIf(can)(
     const system = { targets: nodes.map((name) => ({ name })), network: network.faults };
     if (network.faults.delay === undefined) {
       console.log("skipped: this kernel has no netem");
-      expect(explainUnsupported(system, { fault })).toBe("the network does not support this fault");
+      expect(explainUnsupported(describeSupport(system), { fault })).toBe("the network does not support this fault");
       return;
     }
     await ping("n1", "n2");
@@ -206,9 +206,13 @@ test.runIf(can)(
 test.runIf(can)("what TCP repairs is unsupported: corrupted, duplicated and reordered packets", () => {
   const system = { targets: [], network: network.faults };
   const packet: Fault = { f: "packet", links: [], effects: { loss: 0.1, reorder: 0.1 } };
-  expect(explainUnsupported(system, { fault: packet })).toBe("unsupported packet effect: reorder (supported: loss)");
+  expect(explainUnsupported(describeSupport(system), { fault: packet })).toBe(
+    "unsupported packet effect: reorder (supported: loss)",
+  );
   const corrupt: Fault = { f: "corrupt", links: [], probability: 1 };
-  expect(explainUnsupported(system, { fault: corrupt })).toBe("the network does not support this fault");
+  expect(explainUnsupported(describeSupport(system), { fault: corrupt })).toBe(
+    "the network does not support this fault",
+  );
 });
 
 test.runIf(can)("a fault on links without traffic is not effective", async () => {

@@ -371,3 +371,8 @@ test("every problem of a file is reported with its location", () => {
   const twice = { id: "a", atMs: 0, forMs: 1, fault: { f: "kill", who: ["n1"] } };
   expect(validateSchedule([twice, twice])).toEqual({ ok: false, problems: ['id: duplicate id "a"'] });
 });
+
+test.each(["intervals", "phases", "cycle", "mix"] as const)("a user's faults are drawn without kinds: %s", (timing) => {
+  const schedule = drawSchedule({ ...defaults, kinds: [], custom: ["compact"], timing });
+  expect(schedule.ok && schedule.faults[0]?.fault).toMatchObject({ f: "custom", name: "compact" });
+});

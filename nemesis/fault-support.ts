@@ -1,0 +1,54 @@
+/** The faults that a system supports, as plain data. It can be stated before the system exists. */
+
+import type { FaultKind } from "./fault.js";
+import type { Damage } from "./faults/damage.js";
+import type { DiskFailure } from "./faults/disk.js";
+import type { Signal } from "./faults/kill.js";
+import type { CutMode, Distribution, PacketEffects, System } from "./system.js";
+
+/** Limits on the options of faults. An absent list allows every value, unless it says otherwise. */
+export interface FaultLimits {
+  readonly hasLeader: boolean;
+  /** Absent: only "drop". */
+  readonly cutModes?: readonly CutMode[];
+  readonly distributions?: readonly Distribution[];
+  readonly packetEffects?: readonly (keyof PacketEffects)[];
+  /** False: what clients send cannot be delayed or limited. */
+  readonly shapesClients?: boolean;
+  readonly signals?: readonly Signal[];
+  readonly diskFailures?: readonly DiskFailure["kind"][];
+  readonly damages?: readonly Damage["kind"][];
+  /** The names of the user's faults. Absent: there are none. */
+  readonly own?: readonly string[];
+  /** Why a disk failure or a damage is missing from its list. */
+  readonly optionReasons?: { readonly [kind in DiskFailure["kind"] | Damage["kind"]]?: string };
+}
+
+/** Which faults can be injected, and with which options. */
+export interface FaultSupport extends FaultLimits {
+  /** Built-in kinds that can be injected and undone on every node, at least with their default options. */
+  readonly kinds: readonly FaultKind[];
+  /** Why a kind is missing. Without an entry, a general reason is given. */
+  readonly reasons?: { readonly [kind in FaultKind]?: string };
+}
+
+export function describeLimits({ targets, network, leader, custom }: System): FaultLimits {
+  const { cutModes, distributions, packetEffects, shapesClients } = network ?? {};
+  const diskFailures = intersect(targets.map((target) => target.diskFailures));
+  const damages = intersect(targets.map((target) => target.damages));
+  return {
+    hasLeader: leader !== undefined,
+    ...(cutModes && { cutModes }),
+    ...(distributions && { distributions }),
+    ...(packetEffects && { packetEffects }),
+    ...(shapesClients === false && { shapesClients }),
+    ...(targets.some((target) => target.terminate === undefined) && { signals: ["SIGKILL"] }),
+    ...(diskFailures && { diskFailures }),
+    ...(damages && { damages }),
+    ...(custom && { own: Object.keys(custom) }),
+  };
+}
+
+/** Undefined stands for all values. */
+const intersect = <T>(lists: readonly (readonly T[] | undefined)[]): readonly T[] | undefined =>
+  lists.find((list) => list !== undefined)?.filter((value) => lists.every((list) => list?.includes(value) ?? true));

@@ -1,0 +1,129 @@
+/** The faults that a cluster of processes will support, known before it starts, so that a schedule can be rejected early. */
+
+import { BUILT_IN_KINDS } from "../../nemesis/fault.js";
+import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
+import { FAILING_CALL_FAILURES } from "../../nemesis/host/failing-calls.js";
+import { findFaketime } from "../../nemesis/host/faketime.js";
+import { FILE_DAMAGES } from "../../nemesis/host/files.js";
+import { findExecutable } from "../../nemesis/host/run-program.js";
+import { explainNoSlowDisk } from "../../nemesis/host/slow-disk.js";
+import { SMALL_DISK_FAILURES } from "../../nemesis/host/small-disk.js";
+import type { FaultKind, FaultSupport } from "../../nemesis/index.js";
+import { explainMissingKind } from "../../nemesis/inject/capabilities.js";
+import { NETEM_DISTRIBUTIONS } from "../../nemesis/network/traffic-control.js";
+import { CUT_MODES } from "../../nemesis/system.js";
+import type { NetworkKind } from "../core/network.js";
+import type { NodeAction } from "../definition/database.js";
+
+/** How clock faults and disk errors are injected into the nodes of an external database. Absent: they cannot be. */
+export interface ExternalHardware {
+  readonly clock?: "libfaketime";
+  readonly disk?: "libfiu" | "tmpfs";
+}
+
+interface ProcessSupportOptions {
+  readonly network: NetworkKind;
+  /** The reference store reads its hardware faults from a file. */
+  readonly hardware: "reference" | ExternalHardware;
+  readonly hasLeader: boolean;
+  /** What the database itself offers: remove, add, promote, maintenance. */
+  readonly more: readonly FaultKind[];
+  /** The nodes run from a container image, into which no library can be loaded. */
+  readonly hasOwnFiles?: boolean;
+}
+
+type PartSupport = Omit<FaultSupport, "hasLeader">;
+
+const RESTARTS = ["kill", "crash-loop", "rolling"] as const;
+
+const LINKS: PartSupport = {
+  kinds: ["partition", "delay", "bandwidth", "slow-close", "corrupt", "packet"],
+  cutModes: CUT_MODES,
+};
+
+const NETWORKS: { readonly [kind in NetworkKind]: PartSupport } = {
+  direct: { kinds: [] },
+  links: LINKS,
+  namespaces: { ...LINKS, packetEffects: ["loss"] },
+  // Only a connection shows whether the kernels of the hosts have netem.
+  hosts: {
+    kinds: ["partition", "delay", "bandwidth", "packet"],
+    cutModes: ["drop", "refuse", "reset"],
+    packetEffects: ["loss"],
+    distributions: NETEM_DISTRIBUTIONS,
+    shapesClients: false,
+  },
+};
+
+/** Of nodes that kvtest starts. */
+export function describeProcessSupport(options: ProcessSupportOptions): FaultSupport {
+  const [network, hardware] = [NETWORKS[options.network], describeHardware(options)];
+  const kinds = new Set([...RESTARTS, "pause", "starve", ...network.kinds, ...hardware.kinds, ...options.more]);
+  return {
+    ...network,
+    ...hardware,
+    kinds: BUILT_IN_KINDS.filter((kind) => kinds.has(kind)),
+    hasLeader: options.hasLeader,
+  };
+}
+
+const ATTACHED_HINT =
+  "a running cluster supports kill and pause, with --node-command kill=... and start=..., or pause=... and resume=...";
+
+/** Of a running cluster, for whose nodes there are commands with these actions. */
+export function describeAttachedSupport(actions: readonly NodeAction[], hasLeader: boolean): FaultSupport {
+  const findMissing = (...needed: readonly NodeAction[]) => needed.find((action) => !actions.includes(action));
+  const explain = (kind: FaultKind): string | null => {
+    if (kind !== "pause" && !RESTARTS.some((one) => one === kind)) return explainMissingKind(kind);
+    const missing = kind === "pause" ? findMissing("pause", "resume") : findMissing("kill", "start");
+    return missing === undefined ? null : `no way to ${missing} a node`;
+  };
+  const kinds = BUILT_IN_KINDS.filter((kind) => explain(kind) === null);
+  const missing = BUILT_IN_KINDS.filter((kind) => !kinds.includes(kind));
+  const reasons = Object.fromEntries(missing.map((kind) => [kind, `${explain(kind)}; ${ATTACHED_HINT}`]));
+  return { kinds, hasLeader, signals: ["SIGKILL"], reasons };
+}
+
+/** The hardware faults that the database declares and this machine supports. */
+function describeHardware({ network, hardware, hasOwnFiles }: ProcessSupportOptions): PartSupport {
+  if (hardware === "reference") return { kinds: ["clock", "disk", "damage", "wipe"] };
+  if (network === "hosts") return { kinds: ["wipe"] };
+  const explainUndeclared = (part: string): string =>
+    hasOwnFiles === true
+      ? "no library can be loaded into the programs of a container image"
+      : `the database definition has no hardware.${part}`;
+  const { clock, disk } = hardware;
+  const noSlowDisk = explainNoSlowDisk();
+  const noClock = clock === undefined ? explainUndeclared("clock") : explainMissingTool(clock);
+  const noErrors = disk === undefined ? explainUndeclared("disk") : null;
+  const noDisk = disk === undefined ? noSlowDisk && `${noErrors}; ${noSlowDisk}` : explainMissingTool(disk);
+  const noPowerFailure = disk === "tmpfs" ? "an in-memory disk cannot lose unsynced writes only" : explainNoDataDisk();
+  const errors = disk === undefined ? [] : disk === "libfiu" ? FAILING_CALL_FAILURES : SMALL_DISK_FAILURES;
+  return {
+    kinds: [
+      ...(noClock === null ? ["clock" as const] : []),
+      ...(noDisk === null ? ["disk" as const] : []),
+      "damage",
+      "wipe",
+    ],
+    damages: noPowerFailure === null ? [...FILE_DAMAGES, "lose-unsynced"] : FILE_DAMAGES,
+    ...(noDisk === null && { diskFailures: noSlowDisk === null ? [...errors, "slow"] : errors }),
+    reasons: {
+      ...(noClock !== null && { clock: `${explainMissingKind("clock")} (${noClock})` }),
+      ...(noDisk !== null && { disk: `${explainMissingKind("disk")} (${noDisk})` }),
+    },
+    optionReasons: {
+      ...(noErrors !== null && { full: noErrors, "read-only": noErrors, errors: noErrors }),
+      ...(noSlowDisk !== null && { slow: noSlowDisk }),
+      ...(noPowerFailure !== null && { "lose-unsynced": noPowerFailure }),
+    },
+  };
+}
+
+/** Why this machine cannot inject faults with this tool; null: it can. */
+function explainMissingTool(tool: NonNullable<ExternalHardware["clock" | "disk"]>): string | null {
+  if (tool === "libfaketime") return findFaketime() === null ? "libfaketime is not installed" : null;
+  if (tool === "libfiu")
+    return findExecutable("fiu-run") === null || findExecutable("fiu-ctrl") === null ? "libfiu is not installed" : null;
+  return process.platform === "linux" ? null : "mounting an in-memory disk requires Linux";
+}
