@@ -90,6 +90,7 @@ export class LeaderCore implements Core {
       isolation: config.isolation ?? "serializable",
       stepDelayMs: config.txnStepDelayMs,
       members,
+      hasRivalLeaders: this.#naive !== null,
       read: (key) => this.#versions.valueOf(key),
       commit: (commit, nowMs, effects) => this.#commit(commit, nowMs, effects),
     });

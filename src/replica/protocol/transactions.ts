@@ -78,6 +78,8 @@ export interface TransactionsOptions {
   readonly isolation: Isolation;
   readonly stepDelayMs: readonly [number, number] | undefined;
   readonly members: Members;
+  /** Whether the writes of a second leader can replace committed values, regardless of locks and snapshots. */
+  readonly hasRivalLeaders?: boolean;
   /** Returns the committed value. */
   readonly read: (key: string) => Json;
   /** Commits atomically. Must call `replacing` for each key. */
@@ -189,8 +191,8 @@ export class Transactions {
   }
 
   #expect({ expected }: Transaction, key: string): void {
-    if (this.#options.members.invariants !== undefined && !expected.has(key))
-      expected.set(key, this.#options.read(key));
+    const { members, hasRivalLeaders = false, read } = this.#options;
+    if (members.invariants !== undefined && !hasRivalLeaders && !expected.has(key)) expected.set(key, read(key));
   }
 
   /** Returns false if the transaction must wait. It repeats this step when it has the lock. */
