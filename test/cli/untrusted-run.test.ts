@@ -1,6 +1,5 @@
 /** Untrusted run directories: every command only reads them, or rejects them with a reason. */
 
-import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
@@ -115,12 +114,9 @@ test("a config.json whose command is not a kvtest command line is rejected", () 
 });
 
 describe("unusual files", () => {
-  test("named pipes and links are rejected", async () => {
+  test("links are rejected", async () => {
     for (const file of ["config.json", "faults.json", "history.jsonl"]) {
       const dir = forgeRun("config.json", {});
-      rmSync(join(dir, file));
-      execFileSync("mkfifo", [join(dir, file)]);
-      expect(await expectRejected(dir, ["report"])).toContain(`${file}: not a regular file`);
       rmSync(join(dir, file));
       symlinkSync("/etc/passwd", join(dir, file));
       expect(await expectRejected(dir, ["check"])).toContain(`${file}: is a link`);

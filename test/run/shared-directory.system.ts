@@ -1,12 +1,12 @@
 /** Run directories can be shared: they hold no passwords, and those of strangers disclose no files. */
 
 import { execFileSync } from "node:child_process";
-import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import { readNodeLogs } from "../../src/run/node-logs.js";
-import { freshDir, program } from "../cli/kvtest.js";
+import { freshDir, kvtestHere, program } from "../cli/kvtest.js";
 
 const TALKATIVE = `export default {
   name: "talkative",
@@ -45,4 +45,17 @@ test("a log that is a link, a named pipe or behind a link is not read", () => {
   const config = { nodes: ["n1", "n2", "n3"], database };
   expect(readNodeLogs(dir, config)).toEqual([{ node: "n1", text: "panic: own", isComplete: false }]);
   expect(readNodeLogs(linked, config)).toEqual([]);
+});
+
+test("a run with a named pipe in place of a file is rejected", async () => {
+  const { stdout } = await kvtestHere(["run", "--simulate", "--time-limit", "1", "--json", "--out", freshDir()]);
+  const original = (JSON.parse(stdout) as { dir: string }).dir;
+  for (const file of ["config.json", "faults.json", "history.jsonl"]) {
+    const dir = join(freshDir(), "untrusted");
+    cpSync(original, dir, { recursive: true });
+    rmSync(join(dir, file));
+    execFileSync("mkfifo", [join(dir, file)]);
+    const { exitCode, stderr } = await kvtestHere(["report", dir]);
+    expect([exitCode, stderr]).toEqual([254, expect.stringContaining(`${file}: not a regular file`)]);
+  }
 });
