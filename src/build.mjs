@@ -9,8 +9,6 @@ const fromRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url))
 
 const SCRIPTS = {
   page: "src/report/page/main.ts",
-  catalogue: "src/report/page/catalogue.ts",
-  live: "src/report/page/live-run.ts",
   viewer: "src/report/page/viewer.ts",
   checker: "src/report/page/worker.ts",
 };

@@ -1,4 +1,4 @@
-/** `kvtest report`: creates the report of a run or history, or a page that checks histories in the browser; lists, serves and compares runs. */
+/** `kvtest report`: creates the report of a run or history, or a page that checks histories in the browser; lists and compares runs. */
 
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -9,7 +9,6 @@ import { type EmbeddedHistory, renderViewer } from "../report/viewer.js";
 import { truncate } from "../report/chart/format.js";
 import { checkEverything } from "../check/check-path.js";
 import { UsageError, warn } from "./exit.js";
-import { integer, parseValue } from "../config/option.js";
 import { printComparison } from "./report-compare.js";
 import { allowOnly, listGivenOptions } from "./given-options.js";
 import { openReport } from "./open-report.js";
@@ -22,23 +21,17 @@ interface Flags {
   readonly viewer?: boolean;
   readonly list?: boolean;
   readonly json?: boolean;
-  readonly serve?: boolean;
-  readonly host: string;
-  readonly port: string;
 }
 
 export function reportCommand(): Command {
   return new Command("report")
-    .argument("[path]", "a run directory or a history; with --list and --serve, the directory with all runs")
+    .argument("[path]", "a run directory or a history; with --list, the directory with all runs")
     .argument("[other]", "a second run directory, to compare the two")
     .option("--out <file>", "page to write (default: report.html in the run directory, or next to the history)")
     .option("--open", "open the page in a browser")
     .option("--viewer", "create a page that checks histories in the browser, with this history or empty")
     .option("--list", "list all runs, newest first")
     .option("--json", "with --list or two runs: print JSON")
-    .option("--serve", "show all runs in a browser, also while they are in progress")
-    .option("--host <host>", "with --serve: address; everyone who can reach it can read and delete runs", "127.0.0.1")
-    .option("--port <n>", "with --serve: port; 0: any free port", "7577")
     .addHelpText(
       "after",
       `
@@ -46,9 +39,10 @@ Examples:
   kvtest report runs/latest --open
   kvtest report history.jsonl --out page.html
   kvtest report runs/monday runs/tuesday --out compare.html
-  kvtest report --serve --open
   kvtest report --list
   kvtest report --viewer --out viewer.html
+
+Every run also updates runs/index.html, which lists all runs.
 
 In a comparison, * marks the better value unless its run is invalid. Single runs
 vary by chance; use kvtest sweep --runs for measurements.`,
@@ -63,21 +57,14 @@ async function report(
   command: Command,
 ): Promise<void> {
   allowOnly(command, "list", ["json"]);
-  allowOnly(command, "serve", ["host", "port", "open"]);
   const given = listGivenOptions(command);
   const problems = given.flatMap((name) => {
-    if (["host", "port"].includes(name) && flags.serve !== true) return `--${name} requires --serve`;
     if (other === undefined) return name === "json" && flags.list !== true ? "--json requires --list or two runs" : [];
     if (name === "open" && flags.out === undefined) return "--open with two runs requires --out";
-    return ["list", "serve", "viewer"].includes(name) ? `--${name} cannot be combined with two paths` : [];
+    return ["list", "viewer"].includes(name) ? `--${name} cannot be combined with two paths` : [];
   });
-  const port = parseValue("--port", flags.port, integer({ min: 0, max: 65_535 }), problems);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   if (flags.list === true) return printRuns(path ?? "runs", flags.json === true);
-  if (flags.serve === true) {
-    const { serveUntilStopped } = await import("./report-serve.js");
-    return serveUntilStopped({ out: path ?? "runs", host: flags.host, port }, flags.open === true);
-  }
   let file = flags.out;
   if (path !== undefined && other !== undefined) await printComparison([path, other], file, flags.json === true);
   else {

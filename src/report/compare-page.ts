@@ -20,7 +20,7 @@ import { STYLE } from "./style.js";
 import { truncate } from "./chart/format.js";
 
 /** What these sections need in addition to the shared style. */
-export const COMPARE_STYLE = `
+const COMPARE_STYLE = `
 .better{font-weight:600}
 .better::before{content:"✓ ";color:var(--valid)}
 .pair{list-style:none;padding:0;display:grid;gap:6px}
@@ -42,11 +42,7 @@ ${await renderComparisonBody(a, b, (name) => html`<code>${name}</code>`)}
 };
 
 /** `nameRun` renders the name of a run, for example as a link. */
-export const renderComparisonBody = async (
-  a: ComparedRun,
-  b: ComparedRun,
-  nameRun: (name: string) => Html,
-): Promise<Html> => {
+const renderComparisonBody = async (a: ComparedRun, b: ComparedRun, nameRun: (name: string) => Html): Promise<Html> => {
   const { settings, figures, checkers } = compareRuns(a, b);
   return html`<h1>Comparison of two runs</h1>
 <ul class="pair">${[a, b].map(

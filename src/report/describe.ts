@@ -2,7 +2,7 @@
 
 import type { RunConfig } from "../config/config.js";
 import { definitionOf } from "../workload/workload.js";
-import { formatNumber, formatDuration, formatList } from "./chart/format.js";
+import { formatDuration, formatList } from "./chart/format.js";
 import { formatCount } from "../../checker/base/text.js";
 import type { RunVerdict } from "../../checker/judge.js";
 
@@ -38,18 +38,6 @@ export const describeNemesis = (config: RunConfig): string => {
   );
   return `${formatList(names)}, one of a kind about every ${formatDuration(intervalMs)}`;
 };
-
-/** The line below the verdict. */
-export const describeRun = (config: RunConfig, verdict: RunVerdict | null = null): readonly string[] => [
-  `${describeWorkloadName(config)} on ${formatCount(config.nodes.length, "node")}`,
-  ...describeStore(config).split("; "),
-  config.nemesis.faults.length === 0 ? "no faults" : `faults: ${formatList(config.nemesis.faults)}`,
-  formatCount(config.concurrency, "client"),
-  ...(config.rate === null ? [] : [`${formatNumber(config.rate)} operations/s offered`]),
-  formatDuration(config.timeLimitMs),
-  `seed ${config.seed}`,
-  `expected: ${describeSubject(config, verdict).expected.join(", ") || "nothing"}`,
-];
 
 /** What a verdict is about. */
 export interface Subject {

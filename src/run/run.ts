@@ -24,6 +24,7 @@ import { MessageCapture } from "./message-capture.js";
 import type { RunObserver } from "./observer.js";
 import { runPhases } from "./phases.js";
 import { ActivityRecorder, type RecordedActivity } from "./trace.js";
+import { updateIndex } from "./update-index.js";
 
 export interface RunOptions {
   readonly test: TestConfig;
@@ -124,6 +125,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
     if (judged.verdict.status === "valid" && judged.logs.length === 0)
       rmSync(join(dir, "data"), { recursive: true, force: true });
   }
+  updateIndex(out, observer);
   observer.phase("done", dir);
   return { dir, config, ...judged, interrupted: signal.aborted };
 }

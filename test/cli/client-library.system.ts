@@ -54,7 +54,7 @@ test("an exception in a callback of a client library makes its operation indefin
   expect(stdout + stderr).toContain("1 passed");
   expect(exitCode).toBe(0);
   expect(stderr).toContain("uncaught exception in the client library, client of n1 replaced: bug in a callback");
-  const [run] = readdirSync(join(dir, "runs")).filter((name) => name !== "latest");
+  const [run] = readdirSync(join(dir, "runs")).filter((name) => !["latest", "index.html"].includes(name));
   const events = readFileSync(join(dir, "runs", run!, "history.jsonl"), "utf8")
     .trim()
     .split("\n");

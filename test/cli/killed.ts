@@ -123,7 +123,7 @@ export async function killRun(seed: number, n: number): Promise<KilledResult> {
         tryKill(Number(line.trim().split(/\s+/)[0]));
     const nodes = listProcesses(out).filter((line) => line.includes("replica/main.js"));
     harness.kill("SIGKILL");
-    const run = join(out, readdirSync(out).find((name) => name !== "latest") ?? "");
+    const run = join(out, readdirSync(out).find((name) => !["latest", "index.html"].includes(name)) ?? "");
     const open = openEntries(harness.pid ?? 0);
     await kvtest(["nemesis", "heal", run]);
     const { stdout } = await kvtest(["nemesis", "heal", run, "--json"]);

@@ -1,13 +1,12 @@
-/** `kvtest report --viewer` and `kvtest report --serve`. */
+/** `kvtest report --viewer` and `kvtest check --html`. */
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { freshDir, kvtest, until, kvtestHere } from "./kvtest.js";
+import { freshDir, kvtestHere } from "./kvtest.js";
 
 const dir = freshDir();
 const titleOf = (page: string): string => /<title>([^<]*)/.exec(readFileSync(page, "utf8"))?.[1] ?? "";
-const findAddress = (text: string): string => /http:\/\/127\.0\.0\.1:\d+\//.exec(text)?.[0] ?? "";
 
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
@@ -38,29 +37,9 @@ test("check --html writes the report of the same verdict, and keeps the exit cod
   expect((await kvtestHere(["check", file, "--expect", "causal", "--html", unwritable])).exitCode).toBe(254);
 });
 
-test("a missing history and an invalid port exit with 254, and no file is written", async () => {
+test("a missing history exits with 254, and no file is written", async () => {
   const missing = await kvtestHere(["report", "--viewer", join(dir, "missing.jsonl")]);
   expect(missing.exitCode).toBe(254);
   expect(missing.stderr).toContain("missing.jsonl: no such file");
   expect(existsSync(join(dir, "missing.jsonl.view.html"))).toBe(false);
-  const port = await kvtestHere(["report", "--serve", "--port", "99999"]);
-  expect(port.exitCode).toBe(254);
-  expect(port.stderr).toContain('invalid value for --port: "99999" (expected an integer');
-});
-
-test("serve prints its address, rejects a port in use, and exits at SIGINT", async () => {
-  const serving = kvtest(["report", "--serve", "--port", "0", dir]);
-  let output = "";
-  serving.stdout.on("data", (chunk: Buffer) => (output += chunk.toString()));
-  const url = await until(
-    "an address",
-    () => findAddress(output),
-    (address) => address !== "",
-  );
-  expect(await (await fetch(url)).text()).toContain("No runs in");
-  const taken = await kvtest(["report", "--serve", "--port", new URL(url).port]);
-  expect(taken.exitCode).toBe(254);
-  expect(taken.stderr).toContain("is in use");
-  serving.kill("SIGINT");
-  expect((await serving).exitCode).toBe(0);
 });

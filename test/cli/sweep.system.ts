@@ -33,7 +33,7 @@ test("Ctrl-C leaves no process behind, and --resume continues the sweep", async 
   expect(ended.stdout).toContain(`continue  npx kvtest sweep --resume ${folder}`);
   expect(listProcesses(dir)).toEqual([]);
   // The directory of the interrupted run is removed. Only the link "latest" still points to it.
-  const finished = readdirSync(join(dir, folder, "runs")).filter((name) => name !== "latest");
+  const finished = readdirSync(join(dir, folder, "runs")).filter((name) => !["latest", "index.html"].includes(name));
   expect(finished).toHaveLength(1);
 
   const again = await kvtest(["sweep", "--resume", folder, "--json"], dir);

@@ -187,7 +187,7 @@ const TEST: Omit<RunConfig, "database"> & ReferenceTestConfig = {
 
 export const CONFIG: RunConfig = { ...TEST, database: describeReferenceStore(TEST) };
 
-export const PLAN: FaultSchedule = {
+const PLAN: FaultSchedule = {
   format: 1,
   faults: [
     {

@@ -191,7 +191,7 @@ test.skipIf(noMount || noClock)(
     expect(await until("a disk is full", readOutput, (text) => / disk begins: | exit \d/.test(text), 60_000)).toContain(
       "disk begins",
     );
-    const [name = ""] = readdirSync(join(dir, "runs")).filter((one) => one !== "latest");
+    const [name = ""] = readdirSync(join(dir, "runs")).filter((one) => !["latest", "index.html"].includes(one));
     const pids = readPids(join(dir, "runs", name));
     harness.kill("SIGKILL");
     expect(mounts()).toContain(dir);

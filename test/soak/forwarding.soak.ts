@@ -49,7 +49,7 @@ test(`${SEEDS} seeds are valid`, async () => {
     const out = join(dir, String(seed));
     const { exitCode, stdout } = await kvtest(["ci", "--seed", String(seed), "--quiet", "--out", out], dir);
     if (exitCode !== 0) failures.push(`seed ${seed}: ${stdout}`);
-    const [run] = readdirSync(out).filter((name) => name !== "latest");
+    const [run] = readdirSync(out).filter((name) => !["latest", "index.html"].includes(name));
     redrawn += readFileSync(join(out, run!, "history.jsonl"), "utf8").split('"redrawn"').length - 1;
   }
   console.log(`${SEEDS} seeds, ${redrawn} partitions moved to links with traffic`);

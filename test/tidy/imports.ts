@@ -19,7 +19,7 @@ const LEVELS: readonly (readonly string[])[] = [
   ["src/adapter", "src/maelstrom", "src/reference"],
   ["src/spec"],
   ["src/check", "src/doctor"],
-  ["src/experiment", "src/init", "src/serve", "src/shell", "src/suite"],
+  ["src/experiment", "src/init", "src/shell", "src/suite"],
   ["src/build", "src/cli", "src/index", "src/vitest"],
 ];
 

@@ -1,0 +1,117 @@
+/** The page that lists the runs of a directory. It is one file with relative links, so that it works without a server. */
+
+import { createHash } from "node:crypto";
+import type { Validity } from "../../checker/verdict.js";
+import { type Html, html, jsonInScript, trusted } from "./chart/html.js";
+import { renderVerdictIcon } from "./chart/verdict-icon.js";
+import { renderHeader } from "./head.js";
+import { STYLE } from "./style.js";
+
+export interface IndexedRun {
+  /** The name of its directory. */
+  readonly id: string;
+  /** Null: it is in progress, or was killed. */
+  readonly status: Validity | null;
+  readonly because: string;
+  readonly database: string;
+  readonly version: string;
+  readonly settings: readonly string[];
+  readonly faults: readonly string[];
+  readonly hasReport: boolean;
+}
+
+const NO_VERDICT = "no verdict";
+const NO_FAULTS = "none";
+
+const INDEX_STYLE = `
+form{display:flex;flex-wrap:wrap;align-items:center;gap:8px 18px;margin:14px 0}
+form label{color:var(--muted)}
+form select,form input{font:inherit;margin-left:6px;padding:3px 6px;color:var(--ink);background:var(--paper);border:1px solid var(--line);border-radius:4px}
+td{overflow-wrap:break-word}
+td:first-child{white-space:nowrap}
+td:nth-child(5){min-width:18em;overflow-wrap:anywhere}`;
+
+const SCRIPT = `
+const form = document.querySelector("form");
+const rows = [...document.querySelectorAll("tbody tr")];
+const filter = () => {
+  const words = form.elements.search.value.toLowerCase().split(" ");
+  const chosen = [...form.querySelectorAll("select")].filter((select) => select.value !== "");
+  for (const row of rows) {
+    const text = row.textContent.toLowerCase();
+    row.hidden = !(
+      chosen.every(({ name, value }) => row.dataset[name].split("\\n").includes(value)) &&
+      words.every((word) => text.includes(word))
+    );
+  }
+  form.elements.count.value = rows.filter((row) => !row.hidden).length + " of " + rows.length;
+};
+form.addEventListener("input", filter);
+form.addEventListener("submit", (event) => event.preventDefault());
+addEventListener("pageshow", filter);`;
+
+const FILTERS: { readonly [name: string]: (run: IndexedRun) => readonly string[] } = {
+  verdict: ({ status }) => [status ?? NO_VERDICT],
+  database: ({ database }) => (database === "" ? [] : [database]),
+  fault: ({ faults }) => (faults.length === 0 ? [NO_FAULTS] : faults),
+};
+
+const DATA_START = '<script type="application/json" id="kvtest-runs">';
+
+/** The runs that a page was rendered from, as JSON; null for any other page. */
+export function findIndexData(page: string): string | null {
+  const start = page.indexOf(DATA_START);
+  return start === -1 ? null : page.slice(start + DATA_START.length, page.indexOf("</script>", start));
+}
+
+export function renderRunIndex(runs: readonly IndexedRun[]): string {
+  const hash = createHash("sha256").update(SCRIPT).digest("base64");
+  const selects = Object.entries(FILTERS).map(([name, valuesOf]) => {
+    const values = [...new Set(runs.flatMap(valuesOf))].toSorted();
+    const options = values.map((value) => html`<option value="${value}">${value}</option>`);
+    return html`<label>${name}<select name="${name}"><option value="">all</option>${options}</select></label>`;
+  });
+  return html`<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; img-src data:; style-src 'unsafe-inline'; script-src 'sha256-${hash}'">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>Runs (kvtest)</title>
+<link rel="icon" href="data:,">
+<style>${trusted(STYLE + INDEX_STYLE)}</style>
+</head>
+<body>
+${renderHeader("")}
+<main>
+<h1>Runs</h1>
+<form>${selects}<label>search<input type="search" name="search"></label><output name="count" class="muted"></output></form>
+<div class="scroll"><table>
+<thead><tr><th>Verdict</th><th>Database</th><th>Settings</th><th>Faults</th><th>Reason and run</th></tr></thead>
+<tbody>
+${runs.map(renderRow)}</tbody>
+</table></div>
+</main>
+${trusted(DATA_START)}${jsonInScript(runs)}</script>
+<script>${trusted(SCRIPT)}</script>
+</body>
+</html>
+`.markup;
+}
+
+function renderRow(run: IndexedRun): Html {
+  const { id, status } = run;
+  const data = Object.entries(FILTERS).map(([name, valuesOf]) => html` data-${name}="${valuesOf(run).join("\n")}"`);
+  const verdict =
+    status === null
+      ? html`<span class="muted">${NO_VERDICT}</span>`
+      : html`<span class="verdict ${status}">${renderVerdictIcon(status)}${status}</span>`;
+  const cells = [
+    verdict,
+    html`${run.database} <small>${run.version}</small>`,
+    run.settings.join(", "),
+    run.faults.join(", ") || NO_FAULTS,
+    html`${run.because} <small><a href="./${encodeURIComponent(id)}/${run.hasReport ? "report.html" : ""}">${id}</a></small>`,
+  ];
+  return html`<tr${data}>${cells.map((cell) => html`<td>${cell}</td> `)}</tr>\n`;
+}
