@@ -5,7 +5,7 @@
  * that), but the node is not dialled. If the dialler gives up meanwhile, the node never sees the connection.
  */
 
-import { type Address, type LinkEndpoint, SocketEndpoint } from "./endpoint.js";
+import { type Address, LinkEndpoint } from "./endpoint.js";
 import type { Link, LinkObserver } from "./link.js";
 import { Pipe, type PipeOptions } from "./pipe.js";
 
@@ -60,7 +60,7 @@ export class Connection implements LinkObserver {
       this.#dialler.reset();
       return;
     }
-    const node = SocketEndpoint.dial(address);
+    const node = LinkEndpoint.dial(address);
     this.#node = node;
     // A refused connection is reported to the dialler immediately, as by the host of a node that is down.
     const refused = (): void => this.#dialler.reset();

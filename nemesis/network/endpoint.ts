@@ -2,10 +2,11 @@
  * One end of a relayed connection: bytes are received from it and written to it.
  *
  * The cost of a link is mostly the cost of reading. Node streams allocate and queue a new buffer for every chunk; here
- * each socket reads into the same buffer again and replaces it only if the receiver keeps its bytes.
+ * a dialled socket reads into the same buffer again and replaces it only if the receiver keeps its bytes. Servers do not
+ * offer that for accepted sockets.
  */
 
-import { connect, Socket } from "node:net";
+import { connect, type Socket } from "node:net";
 
 /** Where a TCP server listens. */
 export interface Address {
@@ -25,33 +26,12 @@ export type ReceiveBytes = (bytes: Buffer) => boolean;
 
 export type EndpointEvent = "connect" | "drain" | "end" | "error" | "close";
 
-export interface LinkEndpoint {
-  /** Nothing can be written and nothing will arrive any more. */
-  readonly destroyed: boolean;
-  /** All data and the end of the stream have arrived. */
-  readonly readableEnded: boolean;
-  /** Bytes written but not yet sent. They are still in the writer's buffer. */
-  readonly writableLength: number;
-  /** Replaces the receiver of incoming bytes. */
-  setReceiver(onBytes: ReceiveBytes): void;
-  /** Returns false if the endpoint is full; "drain" follows when it is not. */
-  write(bytes: Buffer): boolean;
-  end(): void;
-  /** Closes the connection with a reset. */
-  reset(): void;
-  destroy(): void;
-  pause(): void;
-  resume(): void;
-  on(event: EndpointEvent, listener: () => void): void;
-  off(event: EndpointEvent, listener: () => void): void;
-}
-
 interface ReadBuffer {
   readonly buffer: () => Buffer;
   readonly callback: (length: number, buffer: Uint8Array) => boolean;
 }
 
-export class SocketEndpoint implements LinkEndpoint {
+export class LinkEndpoint {
   readonly #socket: Socket;
   #onBytes: ReceiveBytes = () => false;
   #buffer: Buffer | null = null;
@@ -70,23 +50,24 @@ export class SocketEndpoint implements LinkEndpoint {
 
   /** Wraps a connection accepted by a server with `pauseOnConnect`. `accepted` must not be used afterwards. */
   static fromAccepted(accepted: Socket): LinkEndpoint {
-    return new SocketEndpoint(
-      (onread, onData) => adoptSocket(accepted, onread) ?? accepted.on("data", onData).resume(),
-    );
+    return new LinkEndpoint((_, onData) => accepted.on("data", onData).resume());
   }
 
   static dial(address: Address): LinkEndpoint {
-    return new SocketEndpoint((onread) => connect({ ...address, noDelay: true, allowHalfOpen: true, onread }));
+    return new LinkEndpoint((onread) => connect({ ...address, noDelay: true, allowHalfOpen: true, onread }));
   }
 
+  /** Nothing can be written and nothing will arrive any more. */
   get destroyed(): boolean {
     return this.#socket.destroyed;
   }
 
+  /** All data and the end of the stream have arrived. */
   get readableEnded(): boolean {
     return this.#socket.readableEnded;
   }
 
+  /** Bytes written but not yet sent. They are still in the writer's buffer. */
   get writableLength(): number {
     return this.#socket.writableLength;
   }
@@ -95,6 +76,7 @@ export class SocketEndpoint implements LinkEndpoint {
     this.#onBytes = onBytes;
   }
 
+  /** Returns false if the endpoint is full; "drain" follows when it is not. */
   write(bytes: Buffer): boolean {
     return this.#socket.write(bytes);
   }
@@ -144,17 +126,4 @@ export class SocketEndpoint implements LinkEndpoint {
     this.#buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
     return this.#buffer;
   }
-}
-
-/**
- * Replaces an accepted socket by one with `onread`, an option that servers do not offer. Uses the undocumented
- * `_handle`; returns null without one, and the caller falls back to normal streams.
- */
-function adoptSocket(accepted: Socket, onread: ReadBuffer): Socket | null {
-  if (!("_handle" in accepted) || accepted._handle === null || accepted._handle === undefined) return null;
-  const { _handle: handle } = accepted;
-  accepted._handle = null;
-  accepted.destroy();
-  const options = { handle, allowHalfOpen: true, noDelay: true, onread };
-  return new Socket(options);
 }

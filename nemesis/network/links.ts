@@ -1,9 +1,6 @@
 /**
  * Links of a cluster, relayed in a worker thread, so that a busy client does not slow down the network. The thread ends
  * with its process, so links cannot outlive the harness.
- *
- * Connections made with `dial` are relayed in the calling thread instead, which saves sockets and thread switches. So
- * there are two relays for the same links: faults are applied to both, and their counters are added.
  */
 
 import { Worker } from "node:worker_threads";
@@ -13,9 +10,8 @@ import type { WorkerReply, WorkerCall, LinkAddress } from "./worker-protocol.js"
 import type { Address } from "./endpoint.js";
 import { LinkEffects } from "./effects.js";
 import type { LinkState } from "./link.js";
-import type { DialOptions, InProcessSocket } from "./in-process-socket.js";
-import { type Links, type LinksOptions, Relay } from "./relay.js";
-import { type LinkMessage, MESSAGES_MAX } from "./message-log.js";
+import { type Links, type LinksOptions, listPairs } from "./relay.js";
+import type { LinkMessage } from "./message-log.js";
 import { packageFile } from "../host/package-file.js";
 
 /**
@@ -25,14 +21,14 @@ import { packageFile } from "../host/package-file.js";
  * @throws if node names repeat or a listener cannot be opened
  */
 export async function openLinks(options: LinksOptions): Promise<Links> {
-  // Created first, because it throws for invalid names before a thread is started.
-  const relay = new Relay(options);
+  // Throws for invalid names before a thread is started.
+  listPairs(options.nodes);
   const worker = new Worker(packageFile("dist/nemesis/network/links-worker.js"), {
     workerData: options,
     execArgv: [],
     stderr: false,
   });
-  const links = new WorkerLinks(worker, relay, options);
+  const links = new WorkerLinks(worker, options);
   await links.opened;
   return links;
 }
@@ -47,9 +43,6 @@ interface PendingRequest {
 class WorkerLinks extends LinkEffects implements Links {
   readonly opened: Promise<void>;
   readonly #worker: Worker;
-  /** Relay for connections dialled from this thread. It has no listeners. */
-  readonly #relay: Relay;
-  readonly #messagesMax: number;
   readonly #pending = new Map<number, PendingRequest>();
   #addresses: readonly LinkAddress[] = [];
   #nextId = 0;
@@ -57,11 +50,9 @@ class WorkerLinks extends LinkEffects implements Links {
   #ended: Error | null = null;
   #closing: Promise<void> | null = null;
 
-  constructor(worker: Worker, relay: Relay, { framing, messageLog }: LinksOptions) {
+  constructor(worker: Worker, { framing }: LinksOptions) {
     super(framing ?? null);
     this.#worker = worker;
-    this.#relay = relay;
-    this.#messagesMax = messageLog?.messagesMax ?? MESSAGES_MAX;
     this.opened = new Promise<void>((resolve, reject) => {
       worker.on("message", (reply: WorkerReply) => {
         if (reply.kind === "open") {
@@ -88,37 +79,22 @@ class WorkerLinks extends LinkEffects implements Links {
     return link.at;
   }
 
-  dial(from: NodeName, to: NodeName, options?: DialOptions): InProcessSocket {
-    return this.#relay.dial(from, to, options);
-  }
-
   async setUpstream(node: NodeName, upstream: Address | null): Promise<void> {
-    await Promise.all([
-      this.#relay.setUpstream(node, upstream),
-      this.#request({ call: "setUpstream", node, upstream }),
-    ]);
+    await this.#request({ call: "setUpstream", node, upstream });
   }
 
   async set(from: NodeName, to: NodeName, change: Partial<LinkState>): Promise<void> {
-    await Promise.all([this.#relay.set(from, to, change), this.#request({ call: "set", from, to, change })]);
+    await this.#request({ call: "set", from, to, change });
   }
 
   async counters(): Promise<readonly LinkCounters[]> {
-    const [local, remote] = await Promise.all([this.#relay.counters(), this.#request({ call: "counters" })]);
-    return remote.kind === "done" ? remote.counters.map((link, i) => addCounters(link, local[i])) : [];
+    const reply = await this.#request({ call: "counters" });
+    return reply.kind === "done" ? reply.counters : [];
   }
 
   async messages(sinceMs = 0): Promise<readonly LinkMessage[]> {
-    const [local, remote] = await Promise.all([
-      this.#relay.messages(sinceMs),
-      this.#request({ call: "messages", sinceMs }).then((reply) => (reply.kind === "messages" ? reply.messages : [])),
-    ]);
-    return [
-      ...remote.map((message) => ({ ...message, connection: 2 * message.connection })),
-      ...local.map((message) => ({ ...message, connection: 2 * message.connection + 1 })),
-    ]
-      .sort((a, b) => a.sentMs - b.sentMs)
-      .slice(-this.#messagesMax);
+    const reply = await this.#request({ call: "messages", sinceMs });
+    return reply.kind === "messages" ? reply.messages : [];
   }
 
   close(): Promise<void> {
@@ -127,7 +103,6 @@ class WorkerLinks extends LinkEffects implements Links {
   }
 
   async #close(): Promise<void> {
-    await this.#relay.close();
     if (this.#ended === null) await this.#request({ call: "close" }).catch(() => null);
     await this.#worker.terminate();
   }
@@ -157,14 +132,4 @@ class WorkerLinks extends LinkEffects implements Links {
     for (const open of this.#pending.values()) open.reject(this.#ended);
     this.#pending.clear();
   }
-}
-
-/** Adds the counters of the same link from both relays. */
-function addCounters(link: LinkCounters, other: LinkCounters | undefined): LinkCounters {
-  const { from, to, ...counts } = link;
-  const sums = Object.entries(counts).map(([name, count]) => [
-    name,
-    count + (other?.[name as keyof typeof counts] ?? 0),
-  ]);
-  return { from, to, ...(Object.fromEntries(sums) as typeof counts) };
 }

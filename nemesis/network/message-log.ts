@@ -10,7 +10,7 @@ import type { NodeName } from "../system.js";
 import type { Link } from "./link.js";
 
 /** Default number of messages kept. */
-export const MESSAGES_MAX = 131_072;
+const MESSAGES_MAX = 131_072;
 
 export interface MessageLogOptions {
   /** Number of messages kept. Default 131072. */

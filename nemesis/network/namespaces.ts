@@ -47,7 +47,7 @@ export interface Namespaces {
   /** Arguments to put before a command to run it in the node's namespace. The process id stays the same. */
   commandPrefix(node: NodeName): readonly string[];
   /** The links that clients must use, so that all faults affect them; null: they connect directly. */
-  readonly links: Pick<Links, "address" | "dial" | "setUpstream"> | null;
+  readonly links: Pick<Links, "address" | "setUpstream"> | null;
   /** With `loopbackPorts`, call this when the program of a node is started. */
   watchListeners(node: NodeName): void;
   /** Deletes devices and rules. A namespace ends with the last program in it. Idempotent. */

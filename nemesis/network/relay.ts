@@ -2,8 +2,7 @@
  * User-space relay, needs no root: one listener per pair (from, to), and one `Link` per direction.
  *
  * A connection from a to b carries bytes in both directions: requests obey the link a > b, answers the link b > a. So
- * one-way cuts are exact, whoever dialled. The relay runs in the calling thread; `openLinks` runs one in a worker for
- * connections to its ports, and one in the calling thread for `dial`.
+ * one-way cuts are exact, whoever dialled. The relay runs in the calling thread; `openLinks` runs it in a worker.
  */
 
 import { randomUUID } from "node:crypto";
@@ -12,10 +11,9 @@ import type { LinkCounters, Network } from "../system.js";
 import { readSocketTable } from "../host/sockets.js";
 import { Connection } from "./connection.js";
 import { PortListener } from "./listener.js";
-import { type Address, type LinkEndpoint, SocketEndpoint } from "./endpoint.js";
+import { type Address, LinkEndpoint } from "./endpoint.js";
 import { LinkEffects } from "./effects.js";
 import { Link, type LinkState } from "./link.js";
-import { type DialOptions, InProcessSocket } from "./in-process-socket.js";
 import type { Framing } from "./message-faults.js";
 import { type LinkMessage, MessageLog, type MessageLogOptions } from "./message-log.js";
 
@@ -57,13 +55,6 @@ export interface Links
     Pick<Network, "packet" | "packetEffects"> {
   /** The address that `from` (a node or CLIENTS) uses to reach the node `to`. Does not change when nodes restart. */
   address(from: NodeName, to: NodeName): Address;
-  /**
-   * Opens a connection for code in this thread, without a socket on this side, which makes the link almost free. Emits
-   * "connect", or an error with a `code`, like a socket.
-   *
-   * @throws if there is no such link
-   */
-  dial(from: NodeName, to: NodeName, options?: DialOptions): InProcessSocket;
   /** Sets the address of a node for new connections. Null: new connections are reset. */
   setUpstream(node: NodeName, upstream: Address | null): Promise<void>;
   /** Logged messages sent since `sinceMs` (ms on the clock of `process.hrtime`). Default: all that are kept. */
@@ -91,7 +82,6 @@ export class Relay extends LinkEffects implements Links {
   readonly #listeners = new Map<string, PortListener>();
   readonly #upstreams = new Map<NodeName, Address>();
   readonly #connections = new Set<Connection>();
-  #isClosed = false;
 
   constructor(options: LinksOptions) {
     super(options.framing ?? null);
@@ -121,18 +111,6 @@ export class Relay extends LinkEffects implements Links {
     const listener = this.#listeners.get(linkKey(from, to));
     if (listener === undefined) throw new Error(`no link from "${from}" to "${to}"`);
     return listener.address;
-  }
-
-  dial(from: NodeName, to: NodeName, options?: DialOptions): InProcessSocket {
-    const link = this.#link(from, to);
-    if (to === CLIENTS) throw new Error(`no link to "${to}" can be dialled`);
-    return new InProcessSocket((end) => {
-      const isRefused = link.state.cut === "refuse";
-      if (isRefused) link.count.refusedConnections += 1;
-      if (isRefused || this.#isClosed) return false;
-      this.#connect(end, from, to);
-      return true;
-    }, options);
   }
 
   /** All listener addresses, for use in another thread. */
@@ -172,7 +150,6 @@ export class Relay extends LinkEffects implements Links {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
     const closed = [...this.#listeners.values()].map((listener) => listener.close());
     for (const connection of this.#connections) connection.destroy();
     this.#connections.clear();
@@ -190,7 +167,7 @@ export class Relay extends LinkEffects implements Links {
     const path = unixSockets ? { path: `\0kvtest-link-${randomUUID()}` } : {};
     const listener = new PortListener({ host, ...path }, (accepted) => {
       const destination = source && target && findDestination(source, target, accepted.remotePort);
-      this.#connect(SocketEndpoint.fromAccepted(accepted), from, to, destination);
+      this.#connect(LinkEndpoint.fromAccepted(accepted), from, to, destination);
     });
     this.#listeners.set(linkKey(from, to), listener);
     await listener.open();
@@ -231,7 +208,7 @@ function findDestination(source: InterceptedNode, { host }: InterceptedNode, por
 }
 
 /** All directed pairs of nodes, and of clients and nodes. */
-function listPairs(nodes: readonly NodeName[]): [from: NodeName, to: NodeName][] {
+export function listPairs(nodes: readonly NodeName[]): [from: NodeName, to: NodeName][] {
   const ends = [...nodes, CLIENTS];
   if (new Set(ends).size !== ends.length)
     throw new Error(`invalid node names: ${nodes.join(", ")} (expected unique names other than "${CLIENTS}")`);

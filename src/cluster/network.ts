@@ -81,7 +81,7 @@ async function openLinkNetwork({
     canBeBypassed: true,
     hostOf: () => HOST,
     address: (from, to) => links.address(from, to),
-    dial: (to, _, from = CLIENTS) => links.dial(from, to),
+    dial: (to, _, from = CLIENTS) => connect({ ...links.address(from, to), noDelay: true }),
     place: () => ({}),
     setListenAddress: (node, at) => links.setUpstream(node, at === null ? null : { host: HOST, ...at }),
     messages: (sinceMs) => links.messages(sinceMs),
@@ -112,7 +112,8 @@ async function openNamespaceNetwork({
     hostOf: (node) => network.hostOf(node),
     address: (from, to, port) =>
       (from === CLIENTS ? links?.address(from, to) : null) ?? { host: network.hostOf(to), port },
-    dial: (to, port) => links?.dial(CLIENTS, to) ?? connect({ host: network.hostOf(to), port, noDelay: true }),
+    dial: (to, port) =>
+      connect({ ...(links?.address(CLIENTS, to) ?? { host: network.hostOf(to), port }), noDelay: true }),
     place: (node) => ({ prefix: network.commandPrefix(node), sandbox: { hostName: node, hosts } }),
     setListenAddress: async (node, at) => {
       if (at !== null) network.watchListeners(node);

@@ -5,8 +5,7 @@
 //   node test/bench/link-store.mjs [milliseconds per round] [rounds]
 //
 // An operation of the reference store uses several links, because its replicas also communicate through links. An external
-// database (redis, etcd) is a single process here, and only its clients use a link: from the same thread, and through the
-// port of the link, like clients that cannot use a stream.
+// database (redis, etcd) is a single process here, and only its clients use a link.
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -178,8 +177,7 @@ async function measureExternalDatabase(title, program, args, client, clientCount
     const dialAt = (at) => target(() => connect({ ...at, noDelay: true }));
     const targets = {
       direct: dialAt(address),
-      linked: target(() => links.dial(CLIENTS, "n1")),
-      "linked by its port": dialAt(links.address(CLIENTS, "n1")),
+      linked: dialAt(links.address(CLIENTS, "n1")),
     };
     for (const clients of clientCounts) await compare(title, targets, clients);
   } finally {

@@ -1,5 +1,5 @@
 // Measures the overhead of a link without faults: clients send requests to an echo server in another process, directly and
-// through a link, in alternating rounds. The link is used from the same thread, as kvtest's clients do; through its Unix
+// through a link, in alternating rounds. The link is used through its Unix
 // socket, as the nodes of the reference store do on Linux; and through its port, as all others do. Run it after a build:
 //
 //   node test/bench/link.mjs [connections] [rounds] [milliseconds per round]
@@ -41,14 +41,12 @@ await tcp.setUpstream("n1", direct);
 const dialerOf = (address) => () => connect({ ...address, noDelay: true });
 const routes = {
   direct: dialerOf(direct),
-  "dial, node over TCP": () => tcp.dial(CLIENTS, "n1"),
   "port, node over TCP": dialerOf(tcp.address(CLIENTS, "n1")),
 };
 const unix = path === undefined ? null : await openLinks({ nodes: ["n1"], unixSockets: true });
 if (unix !== null) {
   await unix.setUpstream("n1", { ...direct, path });
   routes["direct over Unix"] = dialerOf({ ...direct, path });
-  routes["dial, node over Unix"] = () => unix.dial(CLIENTS, "n1");
   routes["Unix, node over Unix"] = dialerOf(unix.address(CLIENTS, "n1"));
 }
 

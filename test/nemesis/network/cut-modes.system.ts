@@ -15,7 +15,7 @@ async function expectOpen({ dialNode }: RelayFixture): Promise<void> {
 }
 
 describe.each(TRANSPORTS)("over $over", (transport) => {
-  const { wasReset, refusals } = transport;
+  const { wasReset } = transport;
   /** Opens a relay to an echo server, with one open connection. */
   async function openEchoConnection(): Promise<RelayFixture & { near: Peer; far: Peer }> {
     const all = await openRelayFixture({ echo: true, transport });
@@ -36,7 +36,7 @@ describe.each(TRANSPORTS)("over $over", (transport) => {
     near.send("b");
     await sleep();
     expect(near.received.toString()).toBe("a");
-    expect(await readCounters(relay, "n1", "n2")).toMatchObject({ heldBytes: 1, refusedConnections: refusals });
+    expect(await readCounters(relay, "n1", "n2")).toMatchObject({ heldBytes: 1, refusedConnections: 1 });
     await relay.heal("n1", "n2");
     await near.waitFor("ab");
     expect(relay.address("n1", "n2")).toEqual(before);

@@ -3,7 +3,7 @@ import { CLIENTS } from "../../../nemesis/system.js";
 import { openLinks } from "../../../nemesis/network/links.js";
 import type { Links } from "../../../nemesis/network/relay.js";
 import { closeAll, resources } from "./relay-fixture.js";
-import { dial, HOST, Peer, startServer, waitUntil } from "./peers.js";
+import { dial, HOST, startServer, waitUntil } from "./peers.js";
 
 afterEach(closeAll);
 
@@ -36,39 +36,6 @@ test("links in a worker cut, hold, heal, delay and count like the relay itself",
   near.send("3");
   await near.waitFor("123");
   expect(performance.now() - start).toBeGreaterThanOrEqual(50);
-});
-
-test("connections from this thread and to a port see the same faults, and their counters are added", async () => {
-  const links = await openLinksToEcho();
-  const [near, far] = [new Peer(links.dial(CLIENTS, "n2")), await dial(links.address(CLIENTS, "n2"))];
-  const both = [near, far];
-  for (const peer of both) resources.push({ close: () => void peer.socket.destroy() });
-  const readCounters = async () => (await links.counters()).find(({ from, to }) => from === CLIENTS && to === "n2");
-  for (const peer of both) {
-    peer.send("1");
-    await peer.waitFor("1");
-  }
-  await links.cut(CLIENTS, "n2", "refuse");
-  for (const peer of both) peer.send("2");
-  await waitUntil("both are held", readCounters, (counters) => counters?.heldBytes === 2);
-  const late = new Peer(links.dial(CLIENTS, "n2"));
-  await waitUntil("the refusal", () => late.isClosed);
-  expect(late.error).toBe("ECONNREFUSED");
-  await expect(dial(links.address(CLIENTS, "n2"))).rejects.toThrow("ECONNREFUSED");
-  // Includes the probe of the worker's relay.
-  expect(await readCounters()).toMatchObject({ passedBytes: 2, refusedConnections: 2 });
-  await links.heal(CLIENTS, "n2");
-  for (const peer of both) await peer.waitFor("12");
-  expect(await readCounters()).toMatchObject({ passedBytes: 4, heldBytes: 2 });
-  await links.setUpstream("n2", null);
-  const withoutNode = new Peer(links.dial(CLIENTS, "n2"));
-  await waitUntil("the connection is reset", () => withoutNode.isClosed);
-  expect(withoutNode.error).toBe("ECONNRESET");
-  await links.close();
-  for (const peer of both) await waitUntil("the connection is closed with the links", () => peer.hasEnded);
-  const after = new Peer(links.dial(CLIENTS, "n2"));
-  await waitUntil("the connection is refused", () => after.isClosed);
-  expect(after.error).toBe("ECONNREFUSED");
 });
 
 test("five nodes have a link for every direction between them and with the clients, each on its own port", async () => {

@@ -3,7 +3,7 @@ import { openLinks } from "../../../nemesis/network/links.js";
 import { openRelay, type Relay } from "../../../nemesis/network/relay.js";
 import { type LinkMessage, MessageRecorder, MessageLog } from "../../../nemesis/network/message-log.js";
 import { closeAll, resources } from "./relay-fixture.js";
-import { dial, HOST, Peer, startServer, waitUntil } from "./peers.js";
+import { dial, HOST, type Peer, startServer, waitUntil } from "./peers.js";
 
 afterEach(closeAll);
 
@@ -98,13 +98,13 @@ test("the log keeps the latest messages, and the beginning of long ones", () => 
   expect(log.messages().at(-1)).toMatchObject({ text: "aaaaaaaa", bytes: 100_000 });
 });
 
-test("messages from this thread and the worker are merged in order, up to the limit of one log", async () => {
+test("messages of several connections are logged in order, up to the limit", async () => {
   const server = await startServer({ echo: true });
   resources.push(server);
   const links = await openLinks({ ...FRAMED, messageLog: { messagesMax: 6 } });
   resources.push(links);
   await links.setUpstream("n2", { host: server.host, port: server.port });
-  const near = new Peer(links.dial("n1", "n2"));
+  const near = await dial(links.address("n1", "n2"));
   const far = await dial(links.address("n1", "n2"));
   for (const peer of [near, far]) resources.push({ close: () => void peer.socket.destroy() });
   let echoed = "";

@@ -5,7 +5,6 @@ import { once } from "node:events";
 import { connect, createServer, type Server as NetServer, Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Address } from "../../../nemesis/index.js";
-import { InProcessSocket } from "../../../nemesis/network/in-process-socket.js";
 import type { Relay } from "../../../nemesis/network/relay.js";
 
 /**
@@ -21,14 +20,9 @@ function loopbackOf(pid: number): string {
 
 /** How the two ends connect to a link. */
 export interface Transport {
-  readonly over: "TCP" | "Unix sockets" | "TCP, dialled from the same thread";
+  readonly over: "TCP" | "Unix sockets";
   readonly unixSockets: boolean;
   readonly dial: (relay: Relay, from: string, to: string, options: { readonly allowHalfOpen: boolean }) => Duplex;
-  /**
-   * Refused connections counted after one refusal: the probe of the relay, and for `dial` the refused connection
-   * itself.
-   */
-  readonly refusals: number;
   /** Whether this end noticed the reset. */
   readonly wasReset: (peer: Peer) => boolean;
 }
@@ -40,18 +34,11 @@ const overTcp: Transport = {
   over: "TCP",
   unixSockets: false,
   dial: dialAddress,
-  refusals: 1,
   wasReset: ({ isClosed, error }) => isClosed && error === "ECONNRESET",
 };
 
 export const TRANSPORTS: readonly Transport[] = [
   overTcp,
-  {
-    ...overTcp,
-    over: "TCP, dialled from the same thread",
-    dial: (relay, from, to, options) => relay.dial(from, to, options),
-    refusals: 2,
-  },
   // Unix sockets have no reset: the stream just ends. Only Linux has them without a file.
   ...(process.platform === "linux"
     ? [
@@ -59,7 +46,6 @@ export const TRANSPORTS: readonly Transport[] = [
           over: "Unix sockets" as const,
           unixSockets: true,
           dial: dialAddress,
-          refusals: 1,
           wasReset: ({ hasEnded }: Peer) => hasEnded,
         },
       ]
@@ -119,9 +105,7 @@ export class Peer {
 
   reset(): void {
     const { socket } = this;
-    const canReset =
-      socket instanceof InProcessSocket || (socket instanceof Socket && socket.remoteFamily !== undefined);
-    if (canReset) socket.resetAndDestroy();
+    if (socket instanceof Socket && socket.remoteFamily !== undefined) socket.resetAndDestroy();
     else socket.destroy();
   }
 

@@ -254,8 +254,6 @@ describe.each(TRANSPORTS)("over $over", (transport) => {
     const { relay } = await openFixture();
     expect(() => relay.address("n1", "n9")).toThrow('no link from "n1" to "n9"');
     expect(() => relay.address("n1", CLIENTS)).toThrow("no link");
-    expect(() => relay.dial("n1", "n9")).toThrow('no link from "n1" to "n9"');
-    expect(() => relay.dial("n1", CLIENTS)).toThrow("no link");
     await expect(relay.cut("n1", "n1")).rejects.toThrow("no link");
     await expect(relay.setUpstream("n9", null)).rejects.toThrow('unknown node "n9"');
     await expect(openRelay({ nodes: ["n1", "n1"] })).rejects.toThrow("invalid node names");
