@@ -13,14 +13,14 @@
 import type { History } from "./history/operation.js";
 import type { Verdict } from "./verdict.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
-import type { KeyCheck } from "./linearizability/key-check.js";
+import type { KeyCheck, KeyResult } from "./linearizability/key-check.js";
 import { createKeyChecks, summarizeKeyCheck } from "./check-keys.js";
 import { EXPLAINED_MAX, type Found, ROUND_STEPS, STEPS_MAX, mergeResults } from "./linearizability/merge.js";
 import { choose, type ModelChoice } from "./linearizability/split.js";
 
 /** The model, and the limits of the search. */
 export interface LinearizableOptions extends ModelChoice {
-  /** Search steps for all keys together. Default: 40 million, about twenty seconds. */
+  /** Search steps for each key. Default: 40 million, about twenty seconds. */
   readonly stepsMax?: number;
   /** Whether to look for counterexamples. Default: true. */
   readonly explain?: boolean;
@@ -41,20 +41,43 @@ export const checkLinearizable = (
 ): Verdict<LinearizabilityDetails> => mergeResults(checkAllKeys(history, options));
 
 /** The results of all keys, which `mergeResults` combines into the verdict. */
-export function checkAllKeys(history: History, options: LinearizableOptions = {}): Found {
+function checkAllKeys(history: History, options: LinearizableOptions = {}): Found {
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const chosen = choose(history, options);
   if (chosen.kind === "none") return { model: chosen.name, results: [], stepsMax, problem: chosen.because };
   const { model } = chosen;
-  const checks = createKeyChecks(model, history, options.initial);
-  searchInTurn(checks, stepsMax);
+  const { checks, abandoned } = searchKeys(createKeyChecks(model, history, options.initial), stepsMax);
   const explainedMax = options.explain === false ? 0 : EXPLAINED_MAX;
   const explained = new Set(checks.filter(({ answer }) => answer === "invalid").slice(0, explainedMax));
   const results = checks.map((check) => summarizeKeyCheck(check, { ...options, explain: explained.has(check) }));
-  return { model: model.name, results, stepsMax, problem: null };
+  return { model: model.name, results: [...results, ...abandoned], stepsMax, problem: null };
 }
 
-/** Decides all keys with one shared step budget. */
+/** Steps of all keys together in which they take turns: about a second. */
+const SHARED_STEPS = 2_000_000;
+
+/**
+ * Keys that are still open after their turns are searched one at a time, until one is invalid. A search may hold a gigabyte, so
+ * one that exceeds its budget is removed from `checks`, and only its result is kept.
+ */
+function searchKeys(checks: KeyCheck[], stepsMax: number): { checks: KeyCheck[]; abandoned: KeyResult[] } {
+  searchInTurn(checks, Math.min(SHARED_STEPS, stepsMax));
+  const abandoned: KeyResult[] = [];
+  let isInvalid = checks.some(({ answer }) => answer === "invalid");
+  for (let i = 0; i < checks.length && !isInvalid; i++) {
+    const check = checks[i]!;
+    if (!check.isOpen) continue;
+    for (let round = ROUND_STEPS; check.isOpen && check.steps < stepsMax; round *= 10)
+      check.search(Math.min(round, stepsMax - check.steps));
+    isInvalid = check.answer === "invalid";
+    if (check.answer !== "unknown") continue;
+    abandoned.push(summarizeKeyCheck(check, {}));
+    checks.splice(i--, 1);
+  }
+  return { checks, abandoned };
+}
+
+/** Searches all keys with one shared step budget. */
 function searchInTurn(checks: readonly KeyCheck[], stepsMax: number): void {
   let spent = 0;
   let open = checks.filter(({ isOpen }) => isOpen);

@@ -1,7 +1,6 @@
 export type { Json } from "./base/json.js";
 export { type CheckedHistory, checkHistory, type CheckOptions, HistoryError } from "./check-history.js";
 export { checkIsolation, type IsolationOptions } from "./check-isolation.js";
-export { checkKey, mergeKeys, splitHistory } from "./check-keys.js";
 export { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
 export { checkConsistency } from "./consistency/check.js";
 export { CONSISTENCY_NAMES, type ConsistencyName, parseConsistencyName } from "./consistency/models.js";
@@ -32,7 +31,6 @@ export {
 } from "./judge.js";
 export type { LinearizabilityDetails } from "./linearizability/details.js";
 export { OnlineRegister } from "./linearizability/online.js";
-export { RegisterStream } from "./linearizability/stream.js";
 export { INCONSISTENT, type Model, ModelError } from "./model/model.js";
 export { createModel, MODEL_NAMES } from "./model/models.js";
 export { casRegister, register } from "./model/register.js";

@@ -84,7 +84,7 @@ export interface JudgeOptions {
   readonly statistics?: boolean;
   /** The client is known to report outcomes and times correctly: do not suspect it of a violation. Default: false. */
   readonly trustClient?: boolean;
-  /** Verdicts already computed elsewhere, for example on other threads, by checker name. */
+  /** Verdicts already computed elsewhere, by checker name. */
   readonly knownVerdicts?: { readonly [checker: string]: Verdict<unknown> };
 }
 
@@ -124,7 +124,6 @@ const informationalStepsMax = (operations: number): number => Math.min(2e8, 1e7 
 
 /** Checkers that understand only register operations. */
 const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
-  // Runs and `kvtest check` decide this with worker threads, and pass the result as `knownVerdicts`.
   linearizable: (history, { stepsMax, model }) => checkLinearizable(history, { stepsMax, model }),
   consistency: (history, { consistency, claims }, of) => {
     const known = of("linearizable");

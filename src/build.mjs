@@ -77,10 +77,8 @@ const bundlePrograms = (names) =>
     logLevel: "warning",
   });
 const programs = await bundlePrograms(ENTRY_POINTS);
-// It uses a part of the checkers. Sharing that part would split the reader into two files, and calls between files are slower.
-const keyWorker = await bundlePrograms(["src/run/key-worker"]);
 note(programs);
-const outputs = [...programs.outputFiles, ...keyWorker.outputFiles];
+const outputs = programs.outputFiles;
 for (const { path, text } of outputs) {
   // Only where it is needed, because the checkers must also load in a browser.
   const lines = text.split("\n");

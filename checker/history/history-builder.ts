@@ -52,14 +52,6 @@ export class Problems {
   }
 }
 
-/** Receives the operations while the history is read, without storing them. Rows are those of the table. */
-export interface OperationObserver {
-  open(table: OperationTable): void;
-  begin(row: number): void;
-  /** The operation completed, or the history ended (then its type is INFO). The row is reused afterwards. */
-  end(row: number): void;
-}
-
 /** State of a process without an open operation. */
 const IDLE = -1;
 /**
@@ -113,9 +105,6 @@ export class HistoryBuilder {
   readonly #micro: MicroOperations;
   readonly #transactions: TransactionBuilder;
   readonly #isComplete: boolean;
-  readonly #observer: OperationObserver | null;
-  /** Rows that can be reused. */
-  readonly #free: number[] = [];
   /** Small numbers for processes, and the state of each. */
   readonly #processes = new Keys();
   readonly #numbers = new Ints();
@@ -156,11 +145,7 @@ export class HistoryBuilder {
     transactions: TransactionBuilder,
     micro: MicroOperations,
     problems: Problems,
-    {
-      isComplete,
-      observer,
-      mapper,
-    }: { readonly mapper: Mapper; readonly isComplete: boolean; readonly observer: OperationObserver | null },
+    { isComplete, mapper }: { readonly mapper: Mapper; readonly isComplete: boolean },
   ) {
     this.#mapper = mapper;
     this.#values = values;
@@ -169,8 +154,6 @@ export class HistoryBuilder {
     this.problems = problems;
     this.#isComplete = isComplete;
     this.table = new OperationTable(values);
-    this.#observer = observer;
-    observer?.open(this.table);
   }
 
   get events(): number {
@@ -180,7 +163,7 @@ export class HistoryBuilder {
   /** Takes the next event. */
   take(record: HistoryRecord): void {
     const event = this.#events++;
-    if (this.#observer === null) this.table.lines.push(record.line);
+    this.table.lines.push(record.line);
     if (event >= EVENTS_MAX) throw new RangeError(`more than ${EVENTS_MAX} events`);
     if (this.#hasIndex && this.#hasTime && record.index === this.#nextIndex && record.time >= this.#time) {
       this.#nextIndex++;
@@ -216,8 +199,8 @@ export class HistoryBuilder {
   #keepUnused({ unused, type }: HistoryRecord, event: number): void {
     // Clients of Jepsen add what they like to completions.
     if (this.#mapper.isJepsen && type !== INVOKE) return;
-    while (this.#observer === null && this.unused.length < event) this.unused.push(0);
-    if (this.unused.length === 0 || this.#observer === null) this.unused.push(unused);
+    while (this.unused.length < event) this.unused.push(0);
+    this.unused.push(unused);
   }
 
   /** An invalid record keeps its index, so that one mistake is reported once. */
@@ -225,7 +208,7 @@ export class HistoryBuilder {
     this.problems.add(line, message);
     this.isBroken = true;
     this.#events++;
-    if (this.#observer === null) this.table.lines.push(line);
+    this.table.lines.push(line);
     this.#nextIndex++;
   }
 
@@ -241,7 +224,6 @@ export class HistoryBuilder {
 
   /** Ends the history. Clients without a number get the next free ones. */
   finish(): Irregularities {
-    if (this.#observer !== null) for (const doing of this.#doing.view()) if (doing >= 0) this.#observer.end(doing);
     const { process, count } = this.table;
     const named = new Map<string, number>();
     if (this.#unnumbered.length > 0) {
@@ -254,7 +236,7 @@ export class HistoryBuilder {
       for (const [i, name] of this.#unnumbered.entries()) if (name !== null) named.set(name, largest + 1 + i);
     }
     if (this.#missing > 0 && !this.isBroken) this.#checkMissing();
-    if (this.#transactions.count > 0 && this.#observer === null) this.#checkOthers();
+    if (this.#transactions.count > 0) this.#checkOthers();
     return {
       missing: this.#missing,
       missingAt: this.#missingAt,
@@ -484,13 +466,10 @@ export class HistoryBuilder {
     if (record.value === ABSENT && !record.isTransaction && (record.f === WRITE || record.f === CAS)) {
       this.#wrong(record, `"value" is missing (expected the value that this ${this.#values.text(record.f)} writes)`);
     }
-    let row = this.#free.pop() ?? -1;
-    if (row === -1) row = this.table.add(process, f, key, value, event, this.#time);
-    else this.table.set(row, process, f, key, value, event, this.#time);
+    const row = this.table.add(process, f, key, value, event, this.#time);
     this.#doing.buffer[slot] = row;
     this.#invokedF[slot] = record.f;
     this.#invokedKey[slot] = record.key;
-    this.#observer?.begin(row);
     if (record.node !== ABSENT) this.#setNode(row, record.node);
     if (record.isTransaction) this.#addTransaction(record, row);
     if (record.final === TRUE) this.table.finalReads.add(event);
@@ -527,12 +506,7 @@ export class HistoryBuilder {
         this.#wrong(record, `"siblings" is ${this.#shown(record.siblings)} (expected a list)`);
       table.siblings.set(row, record.siblings);
     }
-    if (this.#observer !== null) {
-      this.#observer.end(row);
-      this.#free.push(row);
-      if (hasError) table.errors.delete(row);
-      if (record.siblings !== ABSENT) table.siblings.delete(row);
-    } else if (isTransaction) this.#completeTransaction(record, row);
+    if (isTransaction) this.#completeTransaction(record, row);
     else if (record.isTransaction)
       this.#inconsistent(record, "completes with a transaction what was invoked as something else");
   }
@@ -641,7 +615,7 @@ export class HistoryBuilder {
   }
 
   #placeOf(event: number): string {
-    return this.#observer === null ? `line ${this.table.lines.buffer[event]}` : `event ${event}`;
+    return `line ${this.table.lines.buffer[event]}`;
   }
 
   #nemesisEvent(record: HistoryRecord, event: number): NemesisEvent {

@@ -27,13 +27,7 @@ import { Mapper } from "./mapper.js";
 import { parseMapping, type RecordFunction } from "./mapping.js";
 import { repetitionsIn } from "./distinct-values.js";
 import type { FormatReader, Input } from "./input.js";
-import {
-  HistoryBuilder,
-  type Irregularities,
-  type OperationObserver,
-  type Problem,
-  Problems,
-} from "./history-builder.js";
+import { HistoryBuilder, type Irregularities, type Problem, Problems } from "./history-builder.js";
 import { isSessionLine, SessionFormat } from "./session-format.js";
 import { LOGGED, LogFormat, MESSAGE } from "./log-format.js";
 import { MicroOperations } from "./micro-operations.js";
@@ -80,8 +74,6 @@ export interface ReadOptions {
   readonly distinctValues?: boolean;
   /** Size of the whole input, if known, to allocate memory at once. */
   readonly bytes?: number;
-  /** Receives the operations. The history is then empty. */
-  readonly observer?: OperationObserver;
 }
 
 /** A history that was read, with its format and what was assumed about it. */
@@ -153,7 +145,6 @@ export class HistoryReader {
     const operations = new HistoryBuilder(values, transactions, micro, problems, {
       mapper,
       isComplete: options.isComplete ?? false,
-      observer: options.observer ?? null,
     });
     this.#input = {
       scanner,
@@ -193,8 +184,8 @@ export class HistoryReader {
     const { operations, transactions } = this.#input;
     if (read === 0 || operations.events < EVENTS_SHOWN) return;
     this.#hasRoom = true;
-    const { bytes, observer } = this.#options;
-    if (bytes === undefined || observer !== undefined) return;
+    const { bytes } = this.#options;
+    if (bytes === undefined) return;
     const times = 1.05 * (bytes / read);
     operations.table.reserve(times);
     transactions.reserve(times);

@@ -71,7 +71,7 @@ const named = (results: readonly KeyResult[]): string[] =>
     .sort()
     .slice(0, LISTED_MAX);
 
-export function describeInvalid(counterexamples: readonly Counterexample[], count: number): string {
+function describeInvalid(counterexamples: readonly Counterexample[], count: number): string {
   const first = counterexamples[0]?.because ?? "some key has no order";
   return count === 1 ? first : `${first} (and ${count - 1} more ${count === 2 ? "key" : "keys"})`;
 }

@@ -1,23 +1,20 @@
 /** Checks a history file or a run directory. */
 
-import { statSync } from "node:fs";
 import { join } from "node:path";
 import { checkHistory, type CheckOptions, HistoryError, selectOperations } from "../../checker/check-history.js";
 import type { History } from "../../checker/history/operation.js";
-import { pairEvents } from "../../checker/history/pair.js";
 import { FORMATS, type ReadHistory } from "../../checker/history/reader.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import type { Verdict } from "../../checker/verdict.js";
 import type { BankOptions } from "../../checker/workload/bank.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
-import { checkStream } from "../run/check-stream.js";
-import { checkLinearizableInParallel } from "../run/check-in-parallel.js";
-import { isDirectory, RUN_FILES } from "../run/files.js";
+import { checkLinearizable } from "../../checker/check-linearizable.js";
+import { RUN_FILES } from "../run/files.js";
 import { readHistoryFile } from "../run/history-file.js";
 import type { FaultSchedule, RunConfig } from "../config/config.js";
 import { createJudgeOptions, listRecordedCheckers, requiredModels } from "../run/judge-options.js";
-import { type CheckCommandOptions, readCheckOptions, type Warn, type CheckFlags, NOT_STREAMED } from "./options.js";
+import { type CheckCommandOptions, readCheckOptions, type Warn, type CheckFlags } from "./options.js";
 import { describeOperations, type Input, onlyKeys, refusal, refuseOperations, refuseTransactions } from "./input.js";
 import { CHECKABLE_NAMES, type CheckSubject, parseCheckSubject } from "./subject.js";
 import { createLimitChecker } from "../run/limits.js";
@@ -27,7 +24,6 @@ import { UsageError } from "../core/usage-error.js";
 export interface CheckResult {
   readonly config: RunConfig | null;
   readonly schedule: FaultSchedule | null;
-  /** Empty if the file was checked while it was read. */
   readonly history: History;
   readonly verdict: RunVerdict;
   readonly input: Input;
@@ -36,45 +32,11 @@ export interface CheckResult {
 /** `path`: "-" is standard input. `warn` gets one line at a time. @throws UsageError with all problems of the input */
 export async function checkPath(path: string, flags: CheckFlags, warn: Warn): Promise<CheckResult> {
   const options = await readCheckOptions(path, flags, warn);
-  return (await checkWhileReading(path, flags, warn)) ?? (await checkLoaded(path, options, flags));
+  return checkLoaded(path, options, flags);
 }
 
 /** Workloads for models whose search often runs out of its budget. */
 const WITHOUT_SEARCH: { readonly [model: string]: string } = { set: "set-full", counter: "counter", queue: "queue" };
-
-/** Larger files are checked while they are read, because loading them needs more than a gigabyte of memory. */
-const STREAM_FROM_BYTES = 2 ** 31;
-
-/**
- * Checks the file while it is read. Returns null if it must be loaded: it is small, or an option needs the whole
- * history.
- */
-async function checkWhileReading(path: string, flags: CheckFlags, warn: Warn): Promise<CheckResult | null> {
-  if (path === "-" || isDirectory(path)) return null;
-  if (flags.stream !== true) {
-    if (NOT_STREAMED.some((flag) => flags[flag] !== undefined) || statSync(path).size < STREAM_FROM_BYTES) return null;
-  }
-  const found = await checkStream(path);
-  if (found.kind === "problems") throw refusal(path, found.read);
-  if (found.kind === "declined") {
-    warn(`cannot be checked while it is read (${found.because}); loading the whole file`);
-    return null;
-  }
-  const { verdict, read } = found;
-  const { status, because } = verdict;
-  return {
-    config: null,
-    schedule: null,
-    history: pairEvents([]),
-    verdict: { format: 1, status, because, claims: ["linearizable"], verdicts: [verdict], lostWrites: null },
-    input: {
-      format: FORMATS[read.format],
-      what: `${verdict.details.operations} operations on registers`,
-      notes: read.notes,
-      detected: true,
-    },
-  };
-}
 
 /** Reads a history and runs every check. @throws UsageError with all problems of the input */
 export const checkEverything = async (path: string, warn: Warn): Promise<CheckResult> =>
@@ -96,12 +58,7 @@ async function checkLoaded(path: string, options: CheckCommandOptions, flags: Ch
   if (!read.ok) throw refusal(file, read);
   try {
     // kvtest's own records leave nothing open.
-    return await checkRead(
-      path,
-      run === null ? read : { ...read, doubts: [], test: { startsEmpty: true } },
-      options,
-      flags,
-    );
+    return checkRead(path, run === null ? read : { ...read, doubts: [], test: { startsEmpty: true } }, options, flags);
   } catch (error) {
     if (!(error instanceof HistoryError)) throw error;
     throw refusal(file, {
@@ -114,12 +71,7 @@ async function checkLoaded(path: string, options: CheckCommandOptions, flags: Ch
   }
 }
 
-async function checkRead(
-  path: string,
-  read: ReadHistory,
-  options: CheckCommandOptions,
-  flags: CheckFlags,
-): Promise<CheckResult> {
+function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions, flags: CheckFlags): CheckResult {
   const { run, search, keys } = options;
   if (run?.config.workload.name === "custom" && flags.model === undefined && flags.workload === undefined) {
     const { history } = read;
@@ -145,7 +97,7 @@ async function checkRead(
     flags.onlyClaims !== true || (claims?.some((claim) => ["linearizable", "consistency"].includes(claim)) ?? true);
   const decided: { readonly [checker: string]: Verdict<unknown> } =
     workload === null && decides
-      ? { linearizable: await checkLinearizableInParallel(selectOperations(read.history, selection), search) }
+      ? { linearizable: checkLinearizable(selectOperations(read.history, selection), search) }
       : {};
   const ofRun: CheckOptions =
     run === null

@@ -10,7 +10,6 @@ import type { ReadOptions } from "../../checker/history/reader.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { LinearizableOptions } from "../../checker/check-linearizable.js";
 import { importUserModule } from "../spec/user-module.js";
-import { isDirectory } from "../run/files.js";
 import { isRunDirectory } from "../run/history-file.js";
 import type { FaultSchedule, RunConfig } from "../config/config.js";
 import { type CheckSubject, type SubjectFlags, parseCheckSubject } from "./subject.js";
@@ -24,7 +23,6 @@ export interface CheckFlags extends SubjectFlags {
   readonly verbose?: boolean;
   readonly allowVacuous?: boolean;
   readonly key?: string;
-  readonly stream?: boolean;
   readonly onlyClaims?: boolean;
   readonly map?: readonly string[];
   readonly availability?: string;
@@ -68,7 +66,6 @@ export async function readCheckOptions(path: string, flags: CheckFlags, warn: Wa
   if (availability !== undefined && !(availability >= 0 && availability <= 1))
     problems.push(invalidValue("--availability", flags.availability ?? "", "expected total, or a number from 0 to 1"));
   const initial = initialOf(flags.initial, problems);
-  problems.push(...streamProblems(path, flags));
   if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
   const search = {
     ...(stepsMax === null ? {} : { stepsMax }),
@@ -127,31 +124,6 @@ function stepsOf(text: string | undefined, problems: string[]): number | null {
     problems.push(`--budget ${quoted([text])}: expected a positive integer`);
   }
   return steps;
-}
-
-/** Flags that need the whole history. */
-export const NOT_STREAMED = [
-  "expect",
-  "workload",
-  "key",
-  "model",
-  "budget",
-  "initial",
-  "html",
-  "map",
-  "availability",
-  "order",
-] as const;
-
-function streamProblems(path: string, flags: CheckFlags): readonly string[] {
-  if (flags.stream !== true) return [];
-  const others = NOT_STREAMED.filter((name) => flags[name] !== undefined).map((name) => `--${name}`);
-  return [
-    ...(others.length === 0
-      ? []
-      : [`--stream: checks only linearizability of registers, and cannot be combined with ${others.join(", ")}`]),
-    ...(path === "-" || (existsSync(path) && isDirectory(path)) ? [`--stream ${path}: expected a file`] : []),
-  ];
 }
 
 async function runFrom(dir: string, problems: string[], warn: Warn): Promise<CheckedRun | null> {

@@ -52,7 +52,6 @@ export function checkCommand(): Command {
     .optionsGroup(MORE_OPTIONS)
     .option("--order", "with --json: list a legal order of the operations of each linearizable key")
     .option("--only-claims", "run only the checks that decide the verdict")
-    .option("--stream", "check only linearizability, in one pass with little memory (default: from 2 GB)")
     .option("--budget <steps>", "maximum steps of the search; then the verdict is unknown")
     .option("--allow-vacuous", "accept histories without successful operations or effective faults")
     .option("--availability <share>", "required share of successful operations: total, or 0 to 1")

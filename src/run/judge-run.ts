@@ -1,6 +1,7 @@
 /** Checks the recorded history of a run, and writes its verdict, report and messages to the run directory. */
 
 import { join } from "node:path";
+import { checkLinearizable } from "../../checker/check-linearizable.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { Verdict } from "../../checker/verdict.js";
 import type { FaultSchedule, RunConfig } from "../config/config.js";
@@ -20,7 +21,6 @@ import { readNodeLogs } from "./node-logs.js";
 import type { RunObserver } from "./observer.js";
 import type { StoredVerdict } from "./run-directory.js";
 import { type RecordedActivity, traceViolation } from "./trace.js";
-import { checkLinearizableInParallel } from "./check-in-parallel.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { describeSubject } from "../report/describe.js";
 
@@ -67,7 +67,7 @@ export async function judgeRun(
   const { stepsMax } = options;
   const budget = stepsMax === undefined ? {} : { stepsMax };
   const decided: { readonly [checker: string]: Verdict<unknown> } = isRegister(config.workload)
-    ? { linearizable: await checkLinearizableInParallel(read.history, budget) }
+    ? { linearizable: checkLinearizable(read.history, budget) }
     : {};
   const verdict = judgeHistory(read.history, {
     ...createJudgeOptions(config, options),

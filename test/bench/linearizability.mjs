@@ -23,7 +23,6 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { HistoryReader, readHistory } from "../../dist/checker/history/reader.js";
 import { checkLinearizable } from "../../dist/checker/check-linearizable.js";
-import { RegisterStream } from "../../dist/checker/linearizability/stream.js";
 
 const self = fileURLToPath(import.meta.url);
 const commandLine = fileURLToPath(new URL("../../dist/src/cli/main.js", import.meta.url));
@@ -32,7 +31,7 @@ const [mode, ...rest] = process.argv.slice(2);
 const full = mode === "--full";
 
 if (mode === "generate") generate(rest[0], Number(rest[1]));
-else if (mode === "stream") report(rest[0], checkStream);
+else if (mode === "check") report(rest[0], checkFile);
 else if (mode === "warm") reportWarm(rest[0], rest[1]);
 else if (mode === "logs") reportLogs();
 else main();
@@ -62,7 +61,7 @@ function growth(dir, sizes) {
     const file = join(dir, `${size}.jsonl`);
     child("generate", file, `${size}`);
     const rounds = size >= 1e7 ? 1 : 5;
-    const result = median(() => child("stream", file), rounds);
+    const result = median(() => child("check", file), rounds);
     const warmResult = median(() => child("warm", warm, file), rounds);
     const perOp = (warmResult.cpuMs * 1e6) / size;
     console.log(
@@ -207,23 +206,23 @@ function reportLogs() {
 
 /** Reports the CPU time of one check in a process that has done others before. */
 function reportWarm(warm, file) {
-  for (let round = 0; round < 3; round++) checkStream(warm);
+  for (let round = 0; round < 3; round++) checkFile(warm);
   // Short histories are checked several times, because a single check takes less than a clock tick.
   const rounds = Math.max(1, Math.round(2e7 / statSync(file).size));
   const before = process.cpuUsage();
   let valid = "";
-  for (let round = 0; round < rounds; round++) valid = checkStream(file);
+  for (let round = 0; round < rounds; round++) valid = checkFile(file);
   const { user, system } = process.cpuUsage(before);
   console.log(
     JSON.stringify({ valid, cpuMs: (user + system) / 1000 / rounds, rssMb: process.resourceUsage().maxRSS / 1024 }),
   );
 }
 
-function checkStream(file) {
-  const stream = new RegisterStream();
-  const reader = new HistoryReader({ observer: stream });
+function checkFile(file) {
+  const reader = new HistoryReader();
   eachChunk(file, (chunk) => reader.push(chunk));
-  return reader.end().ok ? stream.finish().kind : "no history";
+  const read = reader.end();
+  return read.ok ? checkLinearizable(read.history).status : "no history";
 }
 
 function eachChunk(file, take) {

@@ -23,9 +23,9 @@ test("--initial is suggested if it matters", async () => {
   expect(await check([call("txn", "[[:w 1 5]]"), read])).toMatch(/^INVALID.*the violation above remains/s);
 });
 
-test.each([[[]], [["--stream"]]])("a text that was read instead of its number is pointed out %j", async (flags) => {
+test("a text that was read instead of its number is pointed out", async () => {
   const lines = [call("write", "1"), call("read", "nil", '"1"')];
-  expect(await check(lines, ...flags)).toMatch(/^INVALID.*--map values=numbers/s);
+  expect(await check(lines)).toMatch(/^INVALID.*--map values=numbers/s);
 });
 
 test("a workload is suggested if the search runs out of its budget", async () => {

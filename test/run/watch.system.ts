@@ -1,4 +1,4 @@
-/** Checks during a run (`--fail-fast`), and checks of a file in one pass (`--stream`). */
+/** Checks during a run (`--fail-fast`). */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
