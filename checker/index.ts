@@ -40,7 +40,6 @@ export { checkConvergence } from "./run/convergence.js";
 export type { Figures, KindFigures, Latency, PerformanceDetails } from "./run/performance-details.js";
 export { checkPerformance, measurePerformance } from "./run/performance.js";
 export { checkVacuity } from "./run/vacuity.js";
-export { checkAtomicity } from "./staleness/atomicity.js";
 export type { StalenessDetails } from "./staleness/details.js";
 export { checkWeakRegister } from "./staleness/regular.js";
 export { checkStaleness } from "./staleness/staleness.js";

@@ -9,12 +9,11 @@ import { isObject } from "./base/json.js";
 import { checkStrongest } from "./consistency/strongest.js";
 import { checkConvergence } from "./run/convergence.js";
 import type { History } from "./history/operation.js";
-import { columnsOf, FAIL } from "./history/operation-columns.js";
+import { columnsOf } from "./history/operation-columns.js";
 import { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
 import { checkAvailability } from "./run/availability.js";
 import { checkPerformance } from "./run/performance.js";
 import { checkProtocol } from "./run/protocol.js";
-import { checkAtomicity } from "./staleness/atomicity.js";
 import { checkStaleness } from "./staleness/staleness.js";
 import { checkVacuity } from "./run/vacuity.js";
 import { suspectClient } from "./suspect-client.js";
@@ -113,9 +112,6 @@ type Check = (
   of: (checker: string) => Verdict<unknown> | null,
 ) => Verdict<unknown> | null;
 
-/** Step budget of the 2-atomicity search: about a second. */
-const K_STEPS_MAX = 1e7;
-
 /**
  * Step budget for finding the strongest consistency if nobody claims one, for a history of this length. Sequential consistency
  * of repeated values is decided early or not at all, and its search would take most of the time of a check.
@@ -134,17 +130,6 @@ const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
     });
   },
   fresh: checkStaleness,
-  "k-atomic": (history, _, of) => {
-    if (!hasOnlyRegisterOperations(history)) return null;
-    return checkAtomicity(history, { stepsMax: K_STEPS_MAX, linearizable: of("linearizable")?.status === "valid" });
-  },
-};
-
-const OF_REGISTERS: ReadonlySet<string> = new Set(["read", "write", "cas", "dump"]);
-const hasOnlyRegisterOperations = (history: History): boolean => {
-  const { f, names, type } = columnsOf(history);
-  const isKnown = names.map((name) => OF_REGISTERS.has(name));
-  return f.every((name, row) => isKnown[name] === true || type[row] === FAIL);
 };
 
 /** Checkers that apply to every history. */

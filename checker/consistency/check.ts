@@ -3,7 +3,6 @@
 import type { History } from "../history/operation.js";
 import { checkLinearizable } from "../check-linearizable.js";
 import { checkSession } from "./session.js";
-import { checkAtomicity } from "../staleness/atomicity.js";
 import { checkWeakRegister } from "../staleness/regular.js";
 import type { Verdict } from "../verdict.js";
 import { type ConsistencyName, parseConsistencyName } from "./models.js";
@@ -25,16 +24,12 @@ export const checkConsistency = (
 ): Verdict<unknown> => {
   const named = parseConsistencyName(model);
   if (named.kind === "problem") throw new TypeError(named.problem);
-  if (named.kind === "k-atomic") {
-    return { ...checkAtomicity(history, { k: named.k, ...options }), checker: `${named.k}-atomic` };
-  }
   return { ...checkModel(history, named.model, options), checker: named.model };
 };
 
 const checkModel = (history: History, model: ConsistencyName, options: ConsistencyOptions): Verdict<unknown> => {
   if (model === "linearizable") return checkLinearizable(history, options);
   if (model === "sequential") return checkSequential(history, options);
-  if (model === "2-atomic") return checkAtomicity(history, { k: 2, ...options });
   if (model === "regular" || model === "safe") return checkWeakRegister(history, model);
   return checkSession(history, model, options);
 };

@@ -20,8 +20,8 @@ export interface ConsistencyModel {
 /** Sorted from strong to weak: a model comes before all models that it implies. */
 export const CONSISTENCY_MODELS = {
   linearizable: {
-    aliases: ["linearizability", "atomic", "1-atomic", "strong"],
-    implies: ["sequential", "regular", "2-atomic"],
+    aliases: ["linearizability", "atomic", "strong"],
+    implies: ["sequential", "regular"],
     means: "one order of all operations that respects real time explains every read",
   },
   sequential: {
@@ -70,11 +70,6 @@ export const CONSISTENCY_MODELS = {
     implies: [],
     means: "a read that sees a write also sees the writes that the writing process had read before",
   },
-  "2-atomic": {
-    aliases: [],
-    implies: [],
-    means: "one order that respects real time lets every read return one of the two latest writes",
-  },
   regular: {
     aliases: ["regular-register"],
     implies: ["safe"],
@@ -101,22 +96,18 @@ for (const name of CONSISTENCY_NAMES) {
   for (const alias of [name, ...CONSISTENCY_MODELS[name].aliases]) byAlias.set(alias.toLowerCase(), name);
 }
 
-/** A model, or k-atomicity such as "3-atomic", or what is wrong with the name. */
+/** A model, or what is wrong with the name. */
 export type ParsedConsistency =
-  | { readonly kind: "model"; readonly model: ConsistencyName }
-  | { readonly kind: "k-atomic"; readonly k: number }
-  | { readonly kind: "problem"; readonly problem: string };
+  { readonly kind: "model"; readonly model: ConsistencyName } | { readonly kind: "problem"; readonly problem: string };
 
-/** Finds a model by its name or an alias, in any case; also `2-atomic` and the like. Returns the problem if there is none. */
+/** Finds a model by its name or an alias, in any case. Returns the problem if there is none. */
 export const parseConsistencyName = (name: string): ParsedConsistency => {
   const model = byAlias.get(name.toLowerCase().replaceAll(/[\s_]+/g, "-"));
   if (model !== undefined) return { kind: "model", model };
-  const k = /^([1-9]\d{0,8})-atomic$/i.exec(name)?.[1];
-  if (k !== undefined) return { kind: "k-atomic", k: Number(k) };
   const known = CONSISTENCY_NAMES.map((one) => [one, ...CONSISTENCY_MODELS[one].aliases].join(" or ")).join(", ");
   return {
     kind: "problem",
-    problem: `unknown consistency model ${JSON.stringify(name)}: expected ${known}, or k-atomic with a number for k`,
+    problem: `unknown consistency model ${JSON.stringify(name)}: expected ${known}`,
   };
 };
 

@@ -46,7 +46,6 @@ const STEPS_MAX = 2e8;
 /** Share of the budget for each model, in steps of its checker. */
 const SHARES: { readonly [model in ConsistencyName]?: number } = {
   linearizable: 1 / 200,
-  "2-atomic": 1 / 20,
   sequential: 1 / 2,
 };
 const SHARE = 1 / 10;
@@ -124,8 +123,7 @@ export const checkStrongest = (
   const claims = claimed.map((name): ModelFinding => {
     const model = parseConsistencyName(name);
     if (model.kind === "problem") throw new TypeError(model.problem);
-    const known = found.models.find((finding) => model.kind === "model" && finding.model === model.model);
-    return known ?? { ...checkConsistency(history, name), model: "linearizable", by: null };
+    return found.models.find((finding) => finding.model === model.model)!;
   });
   const broken = claims.find(({ status }) => status === "invalid");
   const open = claims.find(({ status }) => status === "unknown");

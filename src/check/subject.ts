@@ -121,6 +121,6 @@ function modelProblems(models: readonly string[], name: Name): readonly string[]
   return unknown.length === 0
     ? []
     : [
-        `--expect ${unknown.map((model) => JSON.stringify(model)).join(", ")}: expected some of ${CONSISTENCY_NAMES.join(", ")}, or k-atomic with a number for k`,
+        `--expect ${unknown.map((model) => JSON.stringify(model)).join(", ")}: expected some of ${CONSISTENCY_NAMES.join(", ")}`,
       ];
 }

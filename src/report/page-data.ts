@@ -203,7 +203,6 @@ const CHECK_NAMES: { readonly [checker: string]: string } = {
   linearizable: "Linearizability",
   consistency: "Consistency models",
   fresh: "Stale reads",
-  "k-atomic": "Staleness in versions",
   converges: "Convergence",
   "not-vacuous": "Faults took effect",
   survived: "Nodes survived",

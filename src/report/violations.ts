@@ -724,7 +724,6 @@ const describeValues = (replicas: readonly { readonly node: string; readonly val
 const PATTERNS: { readonly [checker: string]: string } = {
   fresh: "stale read",
   consistency: "consistency model violated",
-  "k-atomic": "reads of old versions",
   echo: "wrong reply",
   kafka: "wrong messages",
   protocol: "protocol violated",

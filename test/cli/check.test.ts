@@ -48,36 +48,20 @@ test("for register histories, the strongest model that holds is reported", async
   );
 });
 
-test("k, Δ, Γ, the share of stale reads and its confidence interval are reported as text and as JSON", async () => {
+test("the share of stale reads and its confidence interval are reported as text and as JSON", async () => {
   const { stdout } = await kvtestHere(["check", stale, "--verbose"]);
-  expect(stdout).toMatch(/invalid +k-atomic +No order lets every read return the latest write/);
   expect(stdout).toMatch(/17\s%,\s+95\s%\s+interval\s+13-21\s%/);
   const { verdicts } = JSON.parse((await kvtestHere(["check", stale, "--json"])).stdout) as RunVerdict;
   const details = Object.fromEntries(verdicts.map((verdict) => [verdict.checker, verdict.details]));
   expect(details).toMatchObject({
-    "k-atomic": { k: 15, exact: false, deltaMs: expect.any(Number), gammaMs: expect.any(Number) },
     fresh: { stale: 58, interval: [expect.any(Number), expect.any(Number)], visibility: { reads: expect.any(Number) } },
   });
 });
 
-const checkAtomicity = async (...lines: readonly object[]) => {
-  const file = join(freshDir(), "history.jsonl");
-  writeFileSync(file, lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
-  const { verdicts } = JSON.parse((await kvtestHere(["check", file, "--json"])).stdout) as RunVerdict;
-  return verdicts.find(({ checker }) => checker === "k-atomic");
-};
 const op = (f: string, value: unknown, result = value) => [
   { process: 0, type: "invoke", f, key: "x", value },
   { process: 0, type: "ok", f, key: "x", value: result },
 ];
-
-test("k is 1 for a linearizable history, also with repeated values, and is reported only for registers", async () => {
-  expect(await checkAtomicity(...op("write", 1), ...op("write", 1), ...op("read", null, 1))).toMatchObject({
-    status: "valid",
-    details: { k: 1, deltaMs: 0 },
-  });
-  expect(await checkAtomicity(...op("enqueue", 1), ...op("dequeue", null, 1))).toBeUndefined();
-});
 
 test("imported transactions are checked against the claimed isolation level", async () => {
   const file = join(freshDir(), "skew.jsonl");

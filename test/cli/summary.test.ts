@@ -27,7 +27,7 @@ client 0  |-write 1-||-write 2-|
 client 1                        |-read -> 1-|
 event     0         1          3            5
 
-  observed   sequential, 2-atomic`,
+  observed   sequential`,
   );
 });
 

@@ -27,9 +27,8 @@ test("every name and alias is accepted in any case, and an unknown one lists the
     }
   }
   expect(parseConsistencyName("read your writes")).toEqual({ kind: "model", model: "read-your-writes" });
-  expect(parseConsistencyName("7-atomic")).toEqual({ kind: "k-atomic", k: 7 });
   const unknown = parseConsistencyName("eventual");
-  expect(unknown.kind === "problem" && unknown.problem).toMatch(/"eventual": expected linearizable or .*CCv.*k-atomic/);
+  expect(unknown.kind === "problem" && unknown.problem).toMatch(/"eventual": expected linearizable or .*CCv/);
   expect(() => checkConsistency(programs("wx1 rx1"), "eventual")).toThrow(TypeError);
 });
 
@@ -58,7 +57,7 @@ test("a linearizable history satisfies all models, and only linearizability is n
 test("a stale read of another process is sequentially consistent, but not a safe register", () => {
   const stale = history([w(0, 1, 1, { process: 0 }), w(2, 3, 2, { process: 0 }), r(4, 5, 1, { process: 1 })]);
   expect(strongestConsistency(stale)).toMatchObject({
-    holds: ["sequential", "2-atomic"],
+    holds: ["sequential"],
     violated: ["safe"],
     unknown: [],
   });
@@ -110,7 +109,6 @@ test("the verdict depends on the claimed models", () => {
   expect(broken.status).toBe("invalid");
   expect(broken.witness.length).toBeGreaterThan(0);
   expect(() => checkStrongest(given, { claimed: ["eventual"] })).toThrow("unknown consistency model");
-  expect(checkStrongest(given, { claimed: ["3-atomic"] }).status).toBe("valid");
 });
 
 test("the witness contains all operations named in the explanation", () => {

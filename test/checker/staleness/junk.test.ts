@@ -4,7 +4,6 @@ import type { FaultEvent, Json } from "../../../checker/history/event.js";
 import { checkPerformance } from "../../../checker/run/performance.js";
 import { SESSION_GUARANTEES } from "../../../checker/consistency/session-details.js";
 import { checkSession } from "../../../checker/consistency/session.js";
-import { checkAtomicity } from "../../../checker/staleness/atomicity.js";
 import { checkWeakRegister } from "../../../checker/staleness/regular.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
 import { measureVisibility } from "../../../checker/staleness/visibility.js";
@@ -69,7 +68,6 @@ test("no history makes a checker throw; invalid verdicts name events of the hist
     const given = history(lines, faults);
     const verdicts = [
       checkStaleness(given),
-      checkAtomicity(given),
       checkWeakRegister(given, "regular"),
       checkWeakRegister(given, "safe"),
       checkConvergence(given),
