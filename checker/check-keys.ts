@@ -35,7 +35,7 @@ export function createKeyChecks(model: Model<unknown>, history: History, initial
     const held = name === undefined ? undefined : (given ?? columnsOf(history).initial.get(key));
     return name === undefined || held === undefined ? model : createModel(name, held);
   };
-  const splitObject = () => splitIntoParts(model, effective(history.operations, model));
+  const splitObject = () => splitIntoParts(model, effective(history, model));
   if (!isRegisterModel(model)) {
     return splitObject().map(({ key, operations }) => {
       const own = modelOf(key);

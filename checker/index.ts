@@ -34,6 +34,7 @@ export { OnlineRegister } from "./linearizability/online.js";
 export { INCONSISTENT, type Model, ModelError } from "./model/model.js";
 export { createModel, MODEL_NAMES } from "./model/models.js";
 export { casRegister, register } from "./model/register.js";
+export type { Signature, Signatures } from "./model/signatures.js";
 export { type ModelSpec, type NondeterministicModelSpec, defineModel } from "./model/user.js";
 export type { ConvergenceDetails } from "./run/convergence-details.js";
 export { checkConvergence } from "./run/convergence.js";

@@ -11,6 +11,7 @@ import { checkConvergence } from "./run/convergence.js";
 import type { History } from "./history/operation.js";
 import { columnsOf } from "./history/operation-columns.js";
 import { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
+import { createModel } from "./model/models.js";
 import { checkAvailability } from "./run/availability.js";
 import { checkPerformance } from "./run/performance.js";
 import { checkProtocol } from "./run/protocol.js";
@@ -144,9 +145,10 @@ const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
     const record = readRunRecord(history);
     return record === null && !isRun ? null : checkCompletion(history, record);
   },
-  "not-vacuous": (history) => {
+  "not-vacuous": (history, { model = "auto" }) => {
     const record = readRunRecord(history);
-    return checkVacuity(history, record === null ? undefined : { ...record, plannedFaults: record.faults });
+    const given = model === "auto" ? undefined : typeof model === "string" ? createModel(model) : model;
+    return checkVacuity(history, record === null ? undefined : { ...record, plannedFaults: record.faults }, given);
   },
   available: (history, { availability }) =>
     availability === undefined ? null : checkAvailability(history, availability),

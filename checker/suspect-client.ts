@@ -17,6 +17,7 @@ import * as txn from "./history/transaction-columns.js";
 import { transactionsOf } from "./history/transactions.js";
 import { NULL } from "./history/values.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
+import { answerOf, isReadStep, signatureOf } from "./model/signatures.js";
 import type { Suspicion, Verdict } from "./verdict.js";
 import { isArray } from "./base/json.js";
 import { minimize } from "./base/minimize.js";
@@ -50,11 +51,11 @@ function failuresThatTookEffect(history: History, isValid: (other: History) => b
   const { count, type, f, names, errors } = columns;
   const [uncertain, others]: [number[], number[]] = [[], []];
   for (let row = 0; row < count; row++) {
-    const [name, error] = [names[f[row]!], errors.get(row) ?? ""];
-    if (type[row] !== FAIL || name === "read" || REFUSED.test(error)) continue;
+    const [name, error] = [names[f[row]!]!, errors.get(row) ?? ""];
+    if (type[row] !== FAIL || signatureOf(name)?.writes === false || REFUSED.test(error)) continue;
     if (UNCERTAIN.test(error)) uncertain.push(row);
-    // These two fail whenever their condition is false.
-    else if (name !== "cas" && name !== "acquire") others.push(row);
+    // These fail whenever their condition is false.
+    else if (answerOf(name) !== "condition") others.push(row);
   }
   if (uncertain.length + others.length === 0) return null;
   const isEnough = (rows: readonly number[]): boolean => isValid(withUnknownOutcome(history, rows));
@@ -278,4 +279,5 @@ function describe({ process, f, key, value, result }: Operation): string {
   return `client ${process}'s ${NOUNS[f] ?? f}${shown === null ? "" : ` of ${formatValue(shown)}`}${on}`;
 }
 
-const firstWrite = (micro: readonly Json[]): Json | undefined => micro.find((one) => isArray(one) && one[0] !== "r");
+const firstWrite = (micro: readonly Json[]): Json | undefined =>
+  micro.find((one) => isArray(one) && !isReadStep(one[0]));

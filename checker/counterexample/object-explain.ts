@@ -3,6 +3,8 @@
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { endOf, type Operation } from "../history/operation.js";
+import { nameContainerOperations } from "../model/containers.js";
+import { isWriteStep, returnsValue, signatureOf } from "../model/signatures.js";
 import { builtInName, type Model } from "../model/model.js";
 import { describeUniquely, formatShort } from "./counterexample.js";
 import { describeBlockedOperation, describeFurthestOrder, ORDER_MAX, type PositionNames } from "./dead-ends.js";
@@ -17,18 +19,10 @@ interface Reason {
   readonly because: string;
 }
 
-/** Names of the operations that add and remove elements. */
-const CONTAINERS: { readonly [model: string]: { readonly put: string; readonly take: string } } = {
-  queue: { put: "enqueue", take: "dequeue" },
-  stack: { put: "push", take: "pop" },
-  "priority-queue": { put: "insert", take: "poll" },
-  "max-priority-queue": { put: "insert", take: "poll" },
-};
-
 /** Finds a known pattern that explains why the operations have no order; null if there is none. */
 export function findKnownPattern(model: Model<unknown>, operations: readonly Operation[]): Reason | null {
-  const names = CONTAINERS[builtInName(model) ?? ""];
-  return names === undefined ? null : containerReason(operations, names);
+  const names = nameContainerOperations(builtInName(model));
+  return names === null ? null : containerReason(operations, names);
 }
 
 /** Explains a cut without a known pattern. */
@@ -138,21 +132,12 @@ function phraseOf(op: Operation): string {
 /** "client 1's enqueue of 7 succeeded": like `phraseOf`, but always a sentence. */
 export function sentenceOf(op: Operation): string {
   const phrase = phraseOf(op);
-  if (op.type === "ok" && op.result === null && WITHOUT_RESULT.has(op.f)) return `${nameOf(op)} succeeded`;
+  if (op.type === "ok" && op.result === null && !mayReturnNull(op)) return `${nameOf(op)} succeeded`;
   return phrase === nameOf(op) ? `${phrase} succeeded` : phrase;
 }
 
-/** Of any other operation without an argument, null is the result: there was no value. */
-const WITHOUT_RESULT: ReadonlySet<string> = new Set([
-  "acquire",
-  "release",
-  "delete",
-  "increment",
-  "decrement",
-  "put",
-  "write",
-  "txn",
-]);
+/** Whether null is an answer: there was no value. */
+const mayReturnNull = ({ f }: Operation): boolean => returnsValue(f) || signatureOf(f) === null;
 
 /** "x read 1, y set to 2" */
 function describeMicroOps(value: Json): string {
@@ -161,7 +146,7 @@ function describeMicroOps(value: Json): string {
     .map((micro) => {
       const [f, key, of] = isArray(micro) ? micro : [];
       const name = typeof key === "string" ? key : formatShort(key ?? null);
-      return `${name} ${f === "write" || f === "w" ? "set to" : "read"} ${formatShort(of ?? null)}`;
+      return `${name} ${isWriteStep(f) ? "set to" : "read"} ${formatShort(of ?? null)}`;
     })
     .join(", ");
 }

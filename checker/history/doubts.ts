@@ -5,13 +5,14 @@
  * reading has one too, and a valid verdict if the strict reading is valid too.
  */
 
+import { answerOf, returnsValue } from "../model/signatures.js";
 import { canonical } from "./canonical.js";
 import type { Json } from "./event.js";
 import type { Mapper } from "./mapper.js";
 import { patternOf, selects } from "./mapping.js";
 import type { History, Operation } from "./operation.js";
 import { columnsOf, NEVER, OK, type OperationTable, withChanges, withUnknownOutcome } from "./operation-columns.js";
-import { isEmptyWord, kindOf, proposeOutcome } from "./proposals.js";
+import { isEmptyWord, proposeOutcome } from "./proposals.js";
 import { suggestModel } from "./suggest-model.js";
 import { isNumberText, NULL } from "./values.js";
 import { isArray } from "../base/json.js";
@@ -66,12 +67,12 @@ export function doubtOutcomes({ guesses }: Mapper, rows: readonly number[]): rea
   const because = `the verdict depends on what a failure means: add ${rules("info")} if the operation may have happened, =fail if it did not, or =no if the key was missing or the condition was false`;
   const guessed = new Set(rows);
   const answer = ({ f }: Operation, row: number): Partial<Operation> => {
-    const kind = guessed.has(row) ? kindOf(f) : null;
-    if (kind === null || kind === "write") return {};
+    const kind = guessed.has(row) ? answerOf(f) : "none";
+    if (kind === "none" || kind === "other") return {};
     if (kind === "condition") return { type: "fail", result: false, error: null };
     return {
       type: "ok",
-      result: kind === "read" || kind === "take" ? (f === "versioned-get" ? [null, 0] : null) : false,
+      result: returnsValue(f) ? (f === "versioned-get" ? [null, 0] : null) : false,
     };
   };
   return [
@@ -90,14 +91,14 @@ const hasRule = ({ mapping }: Mapper, f: string, text: string): boolean =>
 export function doubtResults(mapper: Mapper): readonly Doubt[] {
   const lenient = (history: History): Reading | null => {
     const { count, names, f, type, value, result, values } = columnsOf(history);
-    const kinds = names.map(kindOf);
-    const written = new Set(value.filter((_, row) => kinds[f[row]!] !== "read"));
+    const kinds = names.map(answerOf);
+    const written = new Set(value.filter((_, row) => kinds[f[row]!] !== "value"));
     for (const code of written) for (const member of values.itemsOf(code)) written.add(member);
     // Clients fill in 0 for an argument that they do not have.
     const hasOtherValue = (row: number): boolean =>
       mapper.nameOf("result") !== undefined && value[row] !== NULL && value[row] !== 0 && written.has(value[row]!);
     const rows = Array.from({ length: count }, (_, row) => row).filter((row) => {
-      if (type[row] !== OK || kinds[f[row]!] !== "read" || result[row] === NULL || written.has(result[row]!))
+      if (type[row] !== OK || kinds[f[row]!] !== "value" || result[row] === NULL || written.has(result[row]!))
         return false;
       const text = values.text(result[row]!);
       const isOdd = proposeOutcome(text) !== null || /^error|^true$|^false$|"value":/i.test(text) || hasOtherValue(row);
@@ -158,7 +159,7 @@ export const withReturnedStates = (history: History): History =>
 /** Replaces results such as "empty" of queues and stacks by null, unless such an element was added. */
 export function translateEmptyResults(mapper: Mapper, table: OperationTable): void {
   const { count, names, f, type, value, result, values } = table;
-  const isTaking = names.names.map((name) => kindOf(name) === "take");
+  const isTaking = names.names.map((name) => answerOf(name) === "element");
   if (!isTaking.includes(true)) return;
   const added = new Set(value.subarray(0, count).filter((_, row) => isTaking[f[row]!] === false));
   for (let row = 0; row < count; row++) {
@@ -211,7 +212,7 @@ export const doubtTextsOfNumbers = (isExact: boolean): Doubt => ({
     const [written, returned] = [new Set<Json>(), new Set<Json>()];
     for (const { f, value, result } of history.operations) {
       // Records of whole operations may have the result of a read as its value.
-      if (kindOf(f) !== "read" && kindOf(f) !== "take") mapScalars(value, (scalar) => written.add(scalar).size);
+      if (!returnsValue(f)) mapScalars(value, (scalar) => written.add(scalar).size);
       mapScalars(result, (scalar) => returned.add(scalar).size);
     }
     const numbers = new Set([...written].map(toNumber));

@@ -7,6 +7,7 @@
  * `Irregularities`.
  */
 
+import { answerOf, MODEL_OPERATIONS, signatureOf } from "../model/signatures.js";
 import type { Json } from "./event.js";
 import { CodeNumbers, Keys } from "./elements.js";
 import { Ints } from "./growable.js";
@@ -14,7 +15,7 @@ import type { MicroOperations } from "./micro-operations.js";
 import { type NemesisEvent, faultsOf, runEventsOf } from "./nemesis-events.js";
 import { FAIL, INFO, NO_KEY, OK, OperationTable } from "./operation-columns.js";
 import type { Mapper } from "./mapper.js";
-import { kindOf, operationNamed } from "./proposals.js";
+import { operationNamed } from "./proposals.js";
 import { ABSENT, type HistoryRecord } from "./record.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
 import {
@@ -64,11 +65,6 @@ const RETIRED = -2;
 const UNNUMBERED = 2 ** 30;
 const PROCESS_MAX = 2 ** 30 - 1;
 const EVENTS_MAX = 2 ** 31 - 3;
-
-/** Operations that store their argument. Some clients know it only when they complete, and then it counts as invoked. */
-const STORING: ReadonlySet<string> = new Set(["write", "add", "enqueue", "push", "insert"]);
-/** Other operations in a history of transactions are left out, but these may contradict the transactions. */
-const OF_REGISTERS: ReadonlySet<string> = new Set(["read", "write", "cas", "get", "put"]);
 
 /** Unusual properties of the input that were accepted. */
 export interface Irregularities {
@@ -271,8 +267,8 @@ export class HistoryBuilder {
     for (let row = 0; row < count; row++) {
       if (row < transaction.length && transaction.buffer[row] !== -1) continue;
       const name = names.names[f[row]!]!;
-      // An empty list may be a transaction.
-      if (OF_REGISTERS.has(name) && type[row] !== FAIL && this.#values.lengthOf(value[row]!) !== 0) {
+      // Operations on keys may contradict the transactions. An empty list may be a transaction.
+      if (Object.hasOwn(MODEL_OPERATIONS.kv, name) && type[row] !== FAIL && this.#values.lengthOf(value[row]!) !== 0) {
         this.problems.add(
           lines.buffer[invoked[row]!]!,
           `${name} is no transaction, but others are: check them in separate files`,
@@ -580,9 +576,9 @@ export class HistoryBuilder {
     const number = this.table.names.number(name);
     this.#names.set(code, number);
     this.#meanings[number] = {
-      isStoring: STORING.has(name),
-      isRefusable: kindOf(name) === "condition" && !this.#mapper.keepResults,
-      isRead: name === "read" || name === "get",
+      isStoring: signatureOf(name)?.argument === "value",
+      isRefusable: answerOf(name) === "condition" && !this.#mapper.keepResults,
+      isRead: answerOf(name) === "value",
     };
     return number;
   }

@@ -5,7 +5,7 @@ import type { History } from "./operation.js";
 import { canonical } from "./canonical.js";
 import type { Doubt } from "./doubts.js";
 import { columnsOf, FAIL, historyOf, NEVER, NO_KEY, OK } from "./operation-columns.js";
-import { kindOf } from "./proposals.js";
+import { answerOf } from "../model/signatures.js";
 import { transactionsOf } from "./transactions.js";
 import { NULL } from "./values.js";
 import { NOTHING, READ, type TxnHistory, WRITE } from "./transaction-columns.js";
@@ -108,7 +108,7 @@ interface Observation {
  */
 function findObservations(history: History): readonly Observation[] {
   const { count, names, f, type, key, keys, value, result, values, invoked, completed } = columnsOf(history);
-  const isRead = names.map((name) => name === "read" || name === "get");
+  const isRead = names.map((name) => answerOf(name) === "value" && name !== "versioned-get");
   const isCas = (row: number): boolean => names[f[row]!] === "cas" && values.lengthOf(value[row]!) === 2;
   const seenBy = (row: number): number => (isCas(row) ? values.member(value[row]!, 0) : result[row]!);
   /** By key: the operations that began before the last of these reads ended, and when the first operation succeeded. */
@@ -131,7 +131,9 @@ function findObservations(history: History): readonly Observation[] {
     const writtenBy = (row: number): number => (isCas(row) ? values.member(value[row]!, 1) : value[row]!);
     // After an append or an increment, a read does not show what was there before.
     const replaces = (row: number): boolean =>
-      isCas(row) || names[f[row]!] === "delete" || (kindOf(names[f[row]!]!) === "write" && names[f[row]!] !== "append");
+      isCas(row) ||
+      names[f[row]!] === "delete" ||
+      (answerOf(names[f[row]!]!) === "none" && names[f[row]!] !== "append");
     const possible = reads.filter((read) => before(read).every(replaces));
     const read =
       possible.find((one) => before(one).every((row) => writtenBy(row) !== seenBy(one))) ??
@@ -174,7 +176,7 @@ export const doubtInitial = (proof: readonly number[]): Doubt => ({
     const isCommon = observations.every(({ value }) => canonical(value) === text);
     const option = !isCommon ? "observed" : /^[\w.-]+$/.test(text) ? text : `'${text.replaceAll("'", "\\u0027")}'`;
     const what = first.key === null ? "the object" : `key ${first.key}`;
-    const writers = history.operations.filter(({ f, value }) => kindOf(f) === "write" && canonical(value) === text);
+    const writers = history.operations.filter(({ f, value }) => answerOf(f) === "none" && canonical(value) === text);
     const isOfOtherKey = writers.length > 0 && writers.every((writer) => writer.key !== first.key);
     const wasEarly = shown.some(({ value, isEarly }) => isEarly && canonical(value) === text);
     return {

@@ -5,12 +5,11 @@
  * has a plausible alternative is a guess, which `doubts.ts` tests against the verdict.
  */
 
+import { answerOf, returnsValue, type Signature, signatureOf } from "../model/signatures.js";
 import type { Problems } from "./history-builder.js";
 import { type Mapping, type Outcome, patternOf, selects } from "./mapping.js";
 import {
   isBookkeeping,
-  type Kind,
-  kindOf,
   NUMBERED_OPERATIONS,
   operationNamed,
   type Place,
@@ -42,7 +41,8 @@ interface Meaning {
 interface OperationName {
   readonly code: number;
   readonly name: string;
-  readonly kind: Kind | null;
+  /** `other` if nothing declares the operation. */
+  readonly answer: Signature["answer"];
 }
 
 const [F, KEY, TYPE, START, VERSION, RESULT_VERSION] = (
@@ -130,7 +130,7 @@ export class Mapper {
       hasNoName &&
       !this.#taken.has(F!) &&
       type !== undefined &&
-      kindOf(operationNamed(values.text(type))) !== null
+      signatureOf(operationNamed(values.text(type))) !== null
     )
       this.#add("type", F!);
     const paths = names.map(({ name, parent }) => pathOf(name, parent));
@@ -193,7 +193,7 @@ export class Mapper {
     const operation = this.#operations.get(record.f) ?? this.#addOperation(record.f);
     record.f = operation.code;
     // Porcupine's gets have an empty text as their argument.
-    if (operation.kind === "read" && record.result !== ABSENT && record.value === this.#empty) record.value = NULL;
+    if (operation.answer === "value" && record.result !== ABSENT && record.value === this.#empty) record.value = NULL;
     const argument = record.value;
     if (!this.#hasOwnNames || !isType(record.type) || this.mapping.outcomes.length > 0) this.#decide(record, operation);
     const { name } = operation;
@@ -204,7 +204,7 @@ export class Mapper {
         record.result === ABSENT ? argument : record.result,
         Math.max(0, record.resultVersion),
       );
-    else if (record.expected !== ABSENT && record.expected !== NULL && operation.kind === "write")
+    else if (record.expected !== ABSENT && record.expected !== NULL && operation.answer === "none")
       this.#problems.add(
         record.line,
         `this ${name} expects a value: if it is a compare-and-set, add --map f:${name}=cas`,
@@ -224,23 +224,23 @@ export class Mapper {
       (typeof value === "number" && isOfPorcupine ? NUMBERED_OPERATIONS[value] : undefined);
     if (renamed !== undefined) this.#rules.add(`f:${patternOf(text)}=${renamed}`);
     let name = renamed ?? operationNamed(text);
-    if (kindOf(name) === "write" && name !== "append" && this.#taken.has(VERSION!)) name = "versioned-put";
-    if (kindOf(name) === "read" && this.#taken.has(RESULT_VERSION!)) name = "versioned-get";
+    if (answerOf(name) === "none" && name !== "append" && this.#taken.has(VERSION!)) name = "versioned-put";
+    if (answerOf(name) === "value" && this.#taken.has(RESULT_VERSION!)) name = "versioned-get";
     const isNamed = renamed !== undefined || typeof value === "string";
-    const operation = { code: isNamed ? this.#values.code(name) : code, name, kind: kindOf(name) };
+    const operation = { code: isNamed ? this.#values.code(name) : code, name, answer: answerOf(name) };
     this.#operations.set(code, operation);
     return operation;
   }
 
   /** Sets the type from all that the record says: its flag for unknown outcomes, its error, its type and its result. */
-  #decide(record: HistoryRecord, { name, kind }: OperationName): void {
+  #decide(record: HistoryRecord, { name, answer }: OperationName): void {
     const { type, error, result, unknown } = record;
     const isPending = this.hasCalls && Number.isNaN(record.end);
     // An event without a type is rejected later.
     if (type === ABSENT && !this.hasCalls) return;
     const byType = type === ABSENT ? null : this.#meaning("type", type);
     const byError = error === ABSENT || error === NULL ? null : this.#meaning("error", error);
-    const isAnswered = kind === "read" || kind === "take" || kind === "condition" || kind === "test";
+    const isAnswered = answer !== "none" && answer !== "other";
     let outcome = byType === null ? "ok" : byType.outcome;
     let guess: Meaning | null = null;
     if (outcome === "invoke") record.type = INVOKE;
@@ -257,21 +257,20 @@ export class Mapper {
       const isError = /error/i.test(byType.selector);
       if (type !== FALSE && !isError) return this.#refuse(record, byType);
       // In the output of a cas, false is the answer. Elsewhere it may stand for any failure.
-      if (!isError && kind === "condition" && this.#taken.get(TYPE!)!.includes(".")) outcome = "no";
+      if (!isError && answer === "condition" && this.#taken.get(TYPE!)!.includes(".")) outcome = "no";
       else [outcome, guess] = [isError ? "info" : "fail", isError && !isAnswered ? null : byType];
     }
     if (outcome === "ok" && result !== ABSENT && result !== NULL) {
       const isData = this.keepResults || (name === "cas" && this.mapping.returns === "state");
       if (name === "cas" && !isData && this.#mayBeFound(record)) return this.#refuseCas(record);
-      const isOutcome = (kind === "write" || kind === "condition") && !isData && result !== record.value;
+      const isOutcome = (answer === "none" || answer === "condition") && !isData && result !== record.value;
       const byResult = isOutcome || this.#hasRules(name) ? this.#meaning(name, result, isOutcome) : null;
       if (isOutcome && byResult!.outcome === null) return this.#refuse(record, byResult!);
       outcome = byResult?.outcome ?? outcome;
-      if (outcome === "no" && kind === "write" && !byResult!.isGiven) guess = byResult;
+      if (outcome === "no" && answer === "none" && !byResult!.isGiven) guess = byResult;
       if (outcome === "ok" && isOutcome) record.result = ABSENT;
     }
-    if (outcome === "no" && isAnswered)
-      [record.result, record.error] = [kind === "read" || kind === "take" ? NULL : FALSE, ABSENT];
+    if (outcome === "no" && isAnswered) [record.result, record.error] = [returnsValue(name) ? NULL : FALSE, ABSENT];
     // Otherwise false would count as a refusal.
     else if (outcome !== "ok" && record.result === FALSE && !(this.#hasOwnNames && isType(type)))
       record.result = ABSENT;

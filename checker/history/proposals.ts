@@ -72,26 +72,6 @@ export const proposeOutcome = (text: string): Outcome | null =>
 export const isEmptyWord = (text: string): boolean =>
   /^:?(?:|empty|exhausted|none|nothing|nil|null|false|-1)$/i.test(text);
 
-/**
- * What a negative answer to an operation is. A `read` or `take` returns null, a `condition` or `test` false, and a `write`
- * does not happen. Writes and conditions return no data, so their results are outcomes.
- */
-export type Kind = "read" | "take" | "condition" | "test" | "write";
-
-const KINDS: { readonly [kind in Kind]: string } = {
-  read: "read get versioned-get",
-  take: "dequeue pop poll peek",
-  condition: "cas acquire release versioned-put",
-  test: "delete remove contains",
-  write: "write put set append enqueue push insert",
-};
-const KIND_OF = new Map(
-  // The keys of this table are kinds.
-  Object.entries(KINDS).flatMap(([kind, names]) => names.split(" ").map((name) => [name, kind as Kind] as const)),
-);
-
-export const kindOf = (f: string): Kind | null => KIND_OF.get(f) ?? null;
-
 /** `Put`, `PUT` and `:put` are put. */
 export const operationNamed = (name: string): string =>
   /^:?[A-Z]*[a-z]*$/.test(name) ? name.toLowerCase().replace(":", "") : name;

@@ -5,28 +5,28 @@
  * compare-and-set as `[key [from to]]` or `[key from to]`. Then every operation that matters must have one.
  */
 
+import { returnsValue, signatureOf } from "../model/signatures.js";
 import type { Problems } from "./history-builder.js";
 import { FAIL, OK, type OperationTable } from "./operation-columns.js";
-import { kindOf } from "./proposals.js";
 import { NULL } from "./values.js";
 
 /** Moves the keys of tuples to the key column. */
 export function splitTuples(table: OperationTable, problems: Problems): void {
   const { count, values, value, result, key, f, type, names, lines, invoked } = table;
   if (table.keys.names.length > 0 || table.transaction.length > 0) return;
-  const cas = names.names.indexOf("cas");
-  const isRead = names.names.map((name) => kindOf(name) === "read" || kindOf(name) === "take");
+  const takesPair = names.names.map((name) => signatureOf(name)?.argument === "pair");
+  const isRead = names.names.map(returnsValue);
   const isTuple = (code: number, row: number): boolean => {
     const length = values.lengthOf(code);
     if (length < 2 || values.member(code, 0) === NULL) return false;
-    return f[row] === cas
+    return takesPair[f[row]!] === true
       ? length === 3 || (length === 2 && values.lengthOf(values.member(code, 1)) === 2)
       : length === 2;
   };
   // A cas from one list to another looks like one with a list as its key.
   const shown = value.subarray(0, count).findIndex((code, row) => {
     if (!isTuple(code, row)) return false;
-    return f[row] === cas
+    return takesPair[f[row]!] === true
       ? values.lengthOf(values.member(code, 0)) === -1
       : isRead[f[row]!]! && values.member(code, 1) === NULL;
   });

@@ -7,7 +7,7 @@ import type { Json } from "../history/event.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
 import { isRefused } from "../model/answer.js";
-import { builtInName, type Model } from "../model/model.js";
+import { builtInName, declares, type Model } from "../model/model.js";
 import { createModel, type ModelName, MODEL_NAMES } from "../model/models.js";
 import { suggestModel } from "../history/suggest-model.js";
 import { addTo } from "../base/lists.js";
@@ -50,7 +50,7 @@ export function choose(history: History, choice: ModelChoice): Chosen {
 
 function problemOf(history: History, model: Model<unknown>): string | null {
   const { names, f: fs, values, value, count } = columnsOf(history);
-  if (isRegisterModel(model) && names.every((f) => model.fs.includes(f) || NOT_THE_STORE.includes(f))) {
+  if (isRegisterModel(model) && names.every((f) => declares(model, f) || NOT_THE_STORE.includes(f))) {
     const cas = names.indexOf("cas");
     let row = 0;
     if (cas !== -1) while (row < count && (fs[row] !== cas || values.lengthOf(value[row]!) === 2)) row++;
@@ -58,7 +58,7 @@ function problemOf(history: History, model: Model<unknown>): string | null {
   }
   for (const op of history.operations) {
     if ((op.type === "fail" && !answeredFalse(op)) || !isOfObject(op, model)) continue;
-    if (model.fs.length > 0 && !model.fs.includes(op.f))
+    if (model.operations !== null && !declares(model, op.f))
       return `the model ${model.name} does not support ${op.f} (#${op.invoked})`;
     const problem = model.problem(op);
     if (problem !== null) return problem;
@@ -70,7 +70,7 @@ export const isRegisterModel = (model: Model<unknown>): boolean =>
   builtInName(model) === "register" || builtInName(model) === "cas-register";
 
 const isOfObject = ({ f }: Operation, model: Model<unknown>): boolean =>
-  !NOT_THE_STORE.includes(f) || model.fs.includes(f);
+  !NOT_THE_STORE.includes(f) || declares(model, f);
 
 /** The reader records an operation that answered false as failed, because it had no effect. It is an answer all the same. */
 const answeredFalse = (op: Operation): boolean => op.type === "fail" && op.result === false && op.error === null;

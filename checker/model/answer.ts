@@ -3,6 +3,7 @@
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import type { Operation } from "../history/operation.js";
+import { answerOf } from "./signatures.js";
 
 /** Whether the recorded result equals `answer`. An operation of unknown outcome has no result and matches any answer. */
 export const matchesResult = (op: Operation, answer: Json): boolean =>
@@ -11,10 +12,9 @@ export const matchesResult = (op: Operation, answer: Json): boolean =>
 export const isSameValue = (a: Json, b: Json): boolean =>
   a === b || (typeof a === "object" && typeof b === "object" && canonical(a) === canonical(b));
 
-const CONDITIONAL: ReadonlySet<string> = new Set(["cas", "versioned-put", "acquire"]);
-
 /** Whether a conditional operation answered false: it changed nothing, because its condition did not hold. */
-export const isRefused = (op: Operation): boolean => op.result === false && op.type === "ok" && CONDITIONAL.has(op.f);
+export const isRefused = (op: Operation): boolean =>
+  op.result === false && op.type === "ok" && answerOf(op.f) === "condition";
 
 /** `Model.identity` for models that look only at an operation's argument and result. */
 export const operationIdentity = (op: Operation): string =>

@@ -10,24 +10,31 @@ import type { Json } from "../history/event.js";
 import { type Operation, copyOperation } from "../history/operation.js";
 import { matchesResult, operationIdentity } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
+import { MODEL_OPERATIONS } from "./signatures.js";
 
 /** Elements in the order in which they will be taken. */
 type State = readonly Json[];
 
-interface Names {
-  readonly put: string;
-  readonly take: string;
+const CONTAINERS = ["queue", "stack", "priority-queue", "max-priority-queue"] as const;
+
+/** The names of the operations that add and remove an element; null if the model is no container. */
+export function nameContainerOperations(model: string | null): { readonly put: string; readonly take: string } | null {
+  const name = CONTAINERS.find((one) => one === model);
+  if (name === undefined) return null;
+  const updates = Object.entries(MODEL_OPERATIONS[name]).filter(([, { writes }]) => writes);
+  const find = (answer: string): string => updates.find(([, signature]) => signature.answer === answer)![0];
+  return { put: find("none"), take: find("element") };
 }
 
 function createContainer(
-  name: string,
-  { put, take }: Names,
+  name: (typeof CONTAINERS)[number],
   insert: (state: State, value: Json) => State,
 ): Model<State> {
+  const { put } = nameContainerOperations(name)!;
   return {
     name,
     init: [],
-    fs: [put, take, "peek"],
+    operations: MODEL_OPERATIONS[name],
     step: (state, op) => {
       if (op.f === put) return insert(state, op.value);
       if (!matchesResult(op, state[0] ?? null)) return INCONSISTENT;
@@ -60,16 +67,9 @@ const elementOf = (op: Operation, put: string): readonly string[] => {
   return op.type === "ok" && op.result !== null ? [canonical(op.result)] : [];
 };
 
-export const queueModel: Model<State> = createContainer(
-  "queue",
-  { put: "enqueue", take: "dequeue" },
-  (state, value) => [...state, value],
-);
+export const queueModel: Model<State> = createContainer("queue", (state, value) => [...state, value]);
 
-export const stackModel: Model<State> = createContainer("stack", { put: "push", take: "pop" }, (state, value) => [
-  value,
-  ...state,
-]);
+export const stackModel: Model<State> = createContainer("stack", (state, value) => [value, ...state]);
 
 const sortedBy =
   (isBefore: (a: Json, b: Json) => boolean) =>
@@ -78,11 +78,9 @@ const sortedBy =
     return at === -1 ? [...state, value] : [...state.slice(0, at), value, ...state.slice(at)];
   };
 
-const sorted = { put: "insert", take: "poll" };
-export const priorityQueueModel: Model<State> = createContainer("priority-queue", sorted, sortedBy(isLess));
+export const priorityQueueModel: Model<State> = createContainer("priority-queue", sortedBy(isLess));
 export const maxPriorityQueueModel: Model<State> = createContainer(
   "max-priority-queue",
-  sorted,
   sortedBy((a, b) => isLess(b, a)),
 );
 

@@ -10,6 +10,7 @@ import type { Json } from "../history/event.js";
 import type { Operation } from "../history/operation.js";
 import { parseInteger } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
+import { MODEL_OPERATIONS } from "./signatures.js";
 
 const [ARGUMENT, NEW_COUNT, OLD_COUNT, ANY] = [1, 2, 4, 7];
 
@@ -27,7 +28,7 @@ const returnsNumber = (op: Operation): boolean => op.type === "ok" && typeof num
 export const createCounter = (initial: number): Model<CounterState> => ({
   name: "counter",
   init: initial,
-  fs: ["increment", "decrement", "add", "read"],
+  operations: MODEL_OPERATIONS.counter,
   step(state, op) {
     const [count, possible] = typeof state === "number" ? [state, ANY] : state;
     if (op.f === "read") return op.type !== "ok" || op.result === count ? state : INCONSISTENT;

@@ -17,8 +17,7 @@ import { copyOperation, endOf, type Operation } from "../history/operation.js";
 import { isRefused, isSameValue, operationIdentity } from "./answer.js";
 import { INCONSISTENT, type Model, type OperationEffect } from "./model.js";
 import { casPair } from "./register.js";
-
-export const KV_OPERATIONS = "get put set delete append cas versioned-put versioned-get read write".split(" ");
+import { MODEL_OPERATIONS } from "./signatures.js";
 
 export const isGet = ({ f }: Operation): boolean => f === "get" || f === "read";
 
@@ -127,7 +126,7 @@ const readVersioned = (op: Operation): readonly [Json, Json] | null => casPair({
 export const createKv = (initial: Json): Model => ({
   name: "kv",
   init: initial,
-  fs: KV_OPERATIONS,
+  operations: MODEL_OPERATIONS.kv,
   step,
   effect,
   identity: operationIdentity,
@@ -143,7 +142,7 @@ type Versioned = { readonly value: Json; readonly version: number };
 const createVersionedKv = (initial: Json): Model<Versioned> => ({
   name: "versioned kv",
   init: { value: initial, version: initial === null ? 0 : 1 },
-  fs: KV_OPERATIONS,
+  operations: MODEL_OPERATIONS.kv,
   step(state, op) {
     if (op.f === "versioned-get") {
       const [value, version] = readVersioned(op)!;

@@ -4,12 +4,13 @@ import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { copyOperation } from "../history/operation.js";
 import { INCONSISTENT, type Model } from "./model.js";
+import { MODEL_OPERATIONS } from "./signatures.js";
 import { isArray } from "../base/json.js";
 
 export const listModel: Model<readonly Json[]> = {
   name: "list",
   init: [],
-  fs: ["append", "read"],
+  operations: MODEL_OPERATIONS.list,
   step(state, op) {
     if (op.f === "append") return [...state, op.value];
     return op.type !== "ok" || canonical(op.result ?? []) === canonical(state) ? state : INCONSISTENT;

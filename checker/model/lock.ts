@@ -5,13 +5,15 @@
 
 import { isRefused, operationIdentity, parseInteger } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
+import { MODEL_OPERATIONS } from "./signatures.js";
 
 export const lockModel: Model<boolean> = {
   name: "lock",
   init: false,
-  fs: ["acquire", "release"],
+  operations: MODEL_OPERATIONS.lock,
   step(held, op) {
-    if (isRefused(op)) return held ? held : INCONSISTENT;
+    // A release is also refused if another client holds the lock.
+    if (isRefused(op)) return held || op.f === "release" ? held : INCONSISTENT;
     if (held === (op.f === "acquire")) return INCONSISTENT;
     return !held;
   },
@@ -23,7 +25,7 @@ export const lockModel: Model<boolean> = {
 export const createSemaphore = (permits: number): Model<number> => ({
   name: "semaphore",
   init: permits,
-  fs: ["increment", "decrement"],
+  operations: MODEL_OPERATIONS.semaphore,
   step(count, op) {
     const amount = parseInteger(op.value) ?? 1;
     if (op.f === "increment") return count + amount;

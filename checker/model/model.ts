@@ -6,6 +6,7 @@
 
 import type { Json } from "../history/event.js";
 import type { Operation } from "../history/operation.js";
+import type { Signatures } from "./signatures.js";
 
 /** Returned by `step` if the object would not have answered as recorded: the operation cannot come next. */
 export const INCONSISTENT: unique symbol = Symbol.for("kvtest.inconsistent");
@@ -28,8 +29,8 @@ export type OperationEffect = "read" | "blind" | "update";
 export interface Model<State = Json> {
   readonly name: string;
   readonly init: State;
-  /** Operation names (`f`) that the model supports. Empty: all. */
-  readonly fs: readonly string[];
+  /** The operations that the model supports. null: all. */
+  readonly operations: Signatures | null;
   /** The state after `op`. For an operation of unknown outcome (`info`): the state if it took effect. */
   step(state: State, op: Operation): State | typeof INCONSISTENT;
   effect(op: Operation): OperationEffect;
@@ -64,6 +65,9 @@ export interface Model<State = Json> {
   /** Describes why the model cannot interpret an operation; null if it can. */
   problem(op: Operation): string | null;
 }
+
+/** Whether a model declares an operation of this name. */
+export const declares = ({ operations }: Model<unknown>, f: string): boolean => Object.hasOwn(operations ?? {}, f);
 
 const builtIn = new WeakSet<Model<unknown>>();
 

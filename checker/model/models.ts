@@ -10,24 +10,11 @@ import { markBuiltIn, type Model } from "./model.js";
 import { createMultiRegister } from "./multi-register.js";
 import { createCasRegister, createRegister } from "./register.js";
 import { setModel } from "./set.js";
+import { MODEL_OPERATIONS } from "./signatures.js";
 
+export type ModelName = keyof typeof MODEL_OPERATIONS;
 /** The built-in models, for `createModel` and `--model`. */
-export const MODEL_NAMES = [
-  "register",
-  "cas-register",
-  "kv",
-  "multi-register",
-  "lock",
-  "semaphore",
-  "set",
-  "queue",
-  "stack",
-  "priority-queue",
-  "max-priority-queue",
-  "counter",
-  "list",
-] as const;
-export type ModelName = (typeof MODEL_NAMES)[number];
+export const MODEL_NAMES = Object.keys(MODEL_OPERATIONS) as readonly ModelName[]; // the keys of this table
 
 /**
  * Creates a built-in model. `initial` is the initial value of a register or kv (default null), counter or semaphore (default

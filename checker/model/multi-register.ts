@@ -11,6 +11,7 @@ import type { Json } from "../history/event.js";
 import { type Operation, copyOperation } from "../history/operation.js";
 import { operationIdentity } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
+import { isReadStep, isWriteStep, MODEL_OPERATIONS } from "./signatures.js";
 import { isArray } from "../base/json.js";
 
 /** Values by key. A missing key was neither written nor read yet. */
@@ -25,7 +26,7 @@ interface MicroOperation {
 export const createMultiRegister = (initial: State): Model<State> => ({
   name: "multi-register",
   init: initial,
-  fs: ["txn"],
+  operations: MODEL_OPERATIONS["multi-register"],
   step(state, op) {
     const after = new Map(Object.entries(state));
     for (const { write, key, value } of parseMicroOperations(op) ?? []) {
@@ -65,8 +66,8 @@ function parseMicroOperations(op: Operation): readonly MicroOperation[] | null {
   for (const member of list) {
     if (member === null || !isArray(member) || member.length !== 3) return null;
     const [f, key, value = null] = member;
-    const write = f === "write" || f === "w";
-    if ((!write && f !== "read" && f !== "r") || key === undefined) return null;
+    const write = isWriteStep(f);
+    if ((!write && !isReadStep(f)) || key === undefined) return null;
     if (write || op.type === "ok") micros.push({ write, key: typeof key === "string" ? key : canonical(key), value });
   }
   return micros;

@@ -11,6 +11,7 @@ import type { Json } from "../history/event.js";
 import type { Operation } from "../history/operation.js";
 import { isRefused, isSameValue } from "./answer.js";
 import { type OperationEffect, INCONSISTENT, markBuiltIn, type Model } from "./model.js";
+import { MODEL_OPERATIONS } from "./signatures.js";
 import { isArray } from "../base/json.js";
 
 /** The argument [from, to] of a cas; null if it is not a pair. */
@@ -50,13 +51,12 @@ function problem(op: Operation): string | null {
     : null;
 }
 
-const registerOf = (name: string, fs: readonly string[], initial: Json): Model =>
-  markBuiltIn({ name, init: initial, fs, step, effect, identity, problem });
+const registerOf = (name: "register" | "cas-register", initial: Json): Model =>
+  markBuiltIn({ name, init: initial, operations: MODEL_OPERATIONS[name], step, effect, identity, problem });
 
 /** Registers with another initial value than null. */
-export const createRegister = (initial: Json): Model => registerOf("register", ["read", "write"], initial);
-export const createCasRegister = (initial: Json): Model =>
-  registerOf("cas-register", ["read", "write", "cas"], initial);
+export const createRegister = (initial: Json): Model => registerOf("register", initial);
+export const createCasRegister = (initial: Json): Model => registerOf("cas-register", initial);
 
 /** A register with read and write. It holds null at first. */
 export const register: Model = createRegister(null);

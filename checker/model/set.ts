@@ -10,6 +10,7 @@ import type { Json } from "../history/event.js";
 import { copyOperation } from "../history/operation.js";
 import { operationIdentity } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
+import { MODEL_OPERATIONS } from "./signatures.js";
 import { isArray } from "../base/json.js";
 
 /** Canonical texts of the elements, sorted. */
@@ -18,7 +19,7 @@ type State = readonly string[];
 export const setModel: Model<State> = {
   name: "set",
   init: [],
-  fs: ["add", "remove", "contains", "read"],
+  operations: MODEL_OPERATIONS.set,
   step(state, op) {
     if (op.f === "read") return op.type !== "ok" || sameElements(state, op.result) ? state : INCONSISTENT;
     const element = canonical(op.value);

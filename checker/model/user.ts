@@ -3,13 +3,14 @@
 import { errorMessage } from "../base/text.js";
 import type { Operation } from "../history/operation.js";
 import { INCONSISTENT, type Model, ModelError } from "./model.js";
+import type { Signatures } from "./signatures.js";
 import { isSameState } from "./state.js";
 
 /** Optional promises that speed up the search. A wrong one can cause a wrong verdict. */
 interface Declarations<State> {
   readonly name: string;
-  /** Supported operation names (`f`). Any other makes the verdict unknown. Default: all. */
-  readonly fs?: readonly string[];
+  /** The supported operations by their names (`f`). Any other makes the verdict unknown. Default: all are supported. */
+  readonly operations?: Signatures;
   /**
    * Whether two states behave alike. Default: they have the same structure, with entries in the same order. Instances of
    * classes with private fields equal only themselves.
@@ -22,7 +23,10 @@ interface Declarations<State> {
    * separately, starting from `init`. Default: all operations act on one object, whatever their keys.
    */
   partition?(op: Operation): string | null;
-  /** Whether an operation never changes any state. Such operations can be left out of a counterexample. Default: false. */
+  /**
+   * Whether an operation never changes any state. Such operations can be left out of a counterexample.
+   * Default: as in `operations`, or false.
+   */
   readonly?(op: Operation): boolean;
   /** Operations with the same identity behave alike in every state. Default: every operation is different. */
   identity?(op: Operation): string;
@@ -84,7 +88,7 @@ export function defineModel(spec: ModelSpec<unknown> | NondeterministicModelSpec
   return {
     name,
     init: spec.init,
-    fs: spec.fs ?? [],
+    operations: spec.operations ?? null,
     step(state, op) {
       try {
         const after = spec.step(state, op);
@@ -98,7 +102,10 @@ export function defineModel(spec: ModelSpec<unknown> | NondeterministicModelSpec
         throw failure("step", op, error);
       }
     },
-    effect: (op) => (attempt("readonly", op, () => spec.readonly?.(op)) === true ? "read" : "update"),
+    effect: (op) =>
+      attempt("readonly", op, () => spec.readonly?.(op) ?? spec.operations?.[op.f]?.writes === false)
+        ? "read"
+        : "update",
     identity: identity && ((op) => `${op.type} ${attempt("identity", op, () => identity(op))}`),
     equal: equal && ((a, b) => attempt("equal", null, () => equal(a, b))),
     hash: equal && hash && ((state) => attempt("hash", null, () => hash(state))),
@@ -124,7 +131,8 @@ function toPowerSet<State>(spec: NondeterministicModelSpec<State>): ModelSpec<re
   }
   return {
     name: spec.name,
-    fs: spec.fs,
+    operations: spec.operations,
+    readonly: () => false,
     init: distinct(spec.init),
     step(states, op) {
       const after = states.flatMap((state) => {

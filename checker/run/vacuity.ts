@@ -4,6 +4,9 @@ import type { Json } from "../history/event.js";
 import type { History } from "../history/operation.js";
 import { columnsOf, NEVER, OK, type OperationColumns } from "../history/operation-columns.js";
 import { WRITE } from "../history/transaction-columns.js";
+import { NULL, OK_WORD } from "../history/values.js";
+import { declares, type Model } from "../model/model.js";
+import { isReadStep, type Signature, signatureOf } from "../model/signatures.js";
 import { overlapsAny, faultIntervals, mergeIntervals, type Interval } from "./fault-times.js";
 import type { Verdict } from "../verdict.js";
 import { parseMicroOps } from "../workload/written-once.js";
@@ -30,12 +33,17 @@ export interface VacuityOptions {
  * links between its nodes is not tested by partitions. Single faults without effect are only counted.
  *
  * The nemesis records whether a fault took effect in the value of its end event, `{ effective, evidence }`. Without options,
- * as for histories from other tools, only reads and writes are required.
+ * as for histories from other tools, only reads and writes are required. An operation counts as a read if its answer could
+ * be wrong, according to its signature in `model` or in `../model/signatures.ts`.
  */
-export const checkVacuity = (history: History, options?: VacuityOptions): Verdict<VacuityDetails> => {
+export const checkVacuity = (
+  history: History,
+  options?: VacuityOptions,
+  model?: Model<unknown>,
+): Verdict<VacuityDetails> => {
   const { plannedFaults = [], allowIdleFaults = false, allowIdleKinds = false } = options ?? {};
   const faults = summarizeFaults(history, plannedFaults);
-  const { both, ...effects } = countEffects(history, options?.operations);
+  const { both, ...effects } = countEffects(history, options?.operations, model);
   const counts = {
     ...effects,
     planned: plannedFaults.length,
@@ -63,20 +71,6 @@ export const checkVacuity = (history: History, options?: VacuityOptions): Verdic
 
 type Counts = Omit<VacuityDetails, "faults" | "reasons">;
 
-/** Operations that change nothing, and operations whose result shows nothing. Any other one counts as both. */
-const ONLY_READS: ReadonlySet<string> = new Set(["read", "get", "peek", "contains", "poll", "replay", "watch"]);
-const ONLY_WRITES: ReadonlySet<string> = new Set([
-  "write",
-  "put",
-  "append",
-  "add",
-  "enqueue",
-  "push",
-  "broadcast",
-  "send",
-  "transfer",
-]);
-
 type Declared = RunPlan["operations"];
 
 interface Effects {
@@ -92,10 +86,19 @@ export function effectsOf(f: string, value: Json, declared?: Declared): Effects 
       reads: declared[f] === "read" || !Object.values(declared).includes("read"),
       writes: declared[f] === "write",
     };
-  if (f !== "txn") return { reads: !ONLY_WRITES.has(f), writes: !ONLY_READS.has(f) };
+  if (f !== "txn") return effectsOfSignature(signatureOf(f));
   const micro = parseMicroOps(value) ?? [];
-  return { reads: micro.some(([step]) => step === "r"), writes: micro.some(([step]) => step !== "r") };
+  return { reads: micro.some(([step]) => isReadStep(step)), writes: micro.some(([step]) => !isReadStep(step)) };
 }
+
+/** Without what an optional answer shows. An operation that nothing declares counts as both. */
+const effectsOfSignature = (signature: Signature | null): Effects =>
+  signature === null
+    ? { reads: true, writes: true }
+    : {
+        reads: !signature.writes || ["value", "element", "condition"].includes(signature.answer),
+        writes: signature.writes,
+      };
 
 export function effectsOfRow(columns: OperationColumns, row: number, declared?: Declared): Effects {
   const { f, names, transaction, transactions } = columns;
@@ -113,16 +116,27 @@ export function effectsOfRow(columns: OperationColumns, row: number, declared?: 
 const countEffects = (
   history: History,
   declared: Declared,
+  model: Model<unknown> | undefined,
 ): { readonly okReads: number; readonly okWrites: number; readonly both: number } => {
   const columns = columnsOf(history);
-  const { type, f, names } = columns;
+  const { type, f, names, value, result } = columns;
   const dump = names.indexOf("dump");
-  const byName = names.map((name) => (name === "txn" ? null : effectsOf(name, null, declared)));
+  const byName = names.map((name) => {
+    if (name === "txn" || declared !== undefined) return null;
+    const own = model !== undefined && declares(model, name) ? model.operations![name]! : null;
+    const signature = own ?? signatureOf(name);
+    // A user's model may check the answer of any operation.
+    const mayAnswer = signature?.answer !== "none" || (own === null && model !== undefined);
+    return { ...effectsOfSignature(signature), mayAnswer };
+  });
   let [okReads, okWrites, both] = [0, 0, 0];
   for (let row = 0; row < type.length; row++) {
     if (type[row] !== OK || f[row] === dump) continue;
-    const isPlain = (columns.transaction?.[row] ?? -1) === -1;
-    const { reads, writes } = (isPlain ? byName[f[row]!] : null) ?? effectsOfRow(columns, row, declared);
+    const plain = (columns.transaction?.[row] ?? -1) === -1 ? byName[f[row]!]! : null;
+    const { reads: shows, writes } = plain ?? effectsOfRow(columns, row, declared);
+    const answer = result[row]!;
+    const reads =
+      shows || (plain?.mayAnswer === true && answer !== value[row] && answer !== NULL && answer !== OK_WORD);
     if (reads) okReads++;
     if (writes) okWrites++;
     if (reads && writes) both++;

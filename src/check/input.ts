@@ -5,7 +5,7 @@ import type { History } from "../../checker/history/operation.js";
 import { selectOperations } from "../../checker/check-history.js";
 import { columnsOf } from "../../checker/history/operation-columns.js";
 import type { Format, ReadResult } from "../../checker/history/reader.js";
-import { OPERATIONS_BY_MODEL } from "../../checker/history/suggest-model.js";
+import { MODEL_OPERATIONS } from "../../checker/model/signatures.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import { UsageError } from "../core/usage-error.js";
 import { formatCount } from "../../checker/base/text.js";
@@ -75,7 +75,9 @@ export function refusal(
 /** No model supports all operations of the history. */
 export function refuseOperations(path: string, history: History): UsageError {
   const names = columnsOf(history).names.filter((name) => name !== "dump");
-  const models = OPERATIONS_BY_MODEL.map(([model, known]) => `  ${model}: ${known.join(", ")}`);
+  const models = Object.entries(MODEL_OPERATIONS).map(
+    ([model, known]) => `  ${model}: ${Object.keys(known).join(", ")}`,
+  );
   return new UsageError(`${path === "-" ? "standard input" : path}: unknown operations:`, [
     `operations: ${names.join(", ")} (expected the operations of one object)`,
     ...models,

@@ -7,7 +7,6 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
   const broken = defineModel<number>({
     name: "broken",
     init: 0,
-    fs: ["write"],
     step: () => {
       throw new Error("division by zero");
     },

@@ -243,7 +243,7 @@ test.each([
 test("every model classifies its operations, and describes the problem of an invalid one", () => {
   for (const name of MODEL_NAMES) {
     const model = createModel(name);
-    for (const f of model.fs) {
+    for (const f of Object.keys(model.operations!)) {
       const [op] = history([[f, null, { odd: true }]]).operations;
       expect(["read", "blind", "update"]).toContain(model.effect(op!));
       const problem = model.problem(op!);

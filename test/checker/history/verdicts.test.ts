@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { checkHistory, HistoryError } from "../../../checker/check-history.js";
+import { events, inTurn } from "./in-turn.js";
 
 /** The verdict, or why the text is refused. */
 function verdictOf(text: string, map?: string): string {
@@ -12,18 +13,6 @@ function verdictOf(text: string, map?: string): string {
     return error.problems.map(({ message }) => message).join("; ");
   }
 }
-
-/** Lines of EDN. `7 ok read 1`: client, type, f, value. */
-const events = (...lines: readonly string[]): string =>
-  lines.map((line) => line.replace(/^(\S+) (\S+) (\S+) (.*)$/, "{:process $1 :type :$2 :f :$3 :value $4}")).join("\n");
-/** Operations that follow each other. `write 1 -> 1` */
-const inTurn = (...operations: readonly string[]): string =>
-  events(
-    ...operations.flatMap((operation) => {
-      const [, f = "", value = "", result = value] = /^(\S+) (.*?)(?: -> (.*))?$/.exec(operation) ?? [];
-      return [`0 invoke ${f} ${value}`, `0 ok ${f} ${result}`];
-    }),
-  );
 
 test.each<[what: string, text: string, verdict: string]>([
   ["a cas that returned false", inTurn("write 1", "cas [5 6] -> false", "read nil -> 1"), "valid"],

@@ -15,7 +15,10 @@ const SEED = 12;
 const maximum = defineModel<{ readonly best: number }>({
   name: "maximum",
   init: { best: 0 },
-  fs: ["report", "ask"],
+  operations: {
+    report: { argument: "value", answer: "none", writes: true },
+    ask: { argument: "none", answer: "value", writes: false },
+  },
   step: ({ best }, op) => {
     if (op.f === "report") return { best: Math.max(best, Number(op.value)) };
     return op.type !== "ok" || op.result === best ? { best } : INCONSISTENT;

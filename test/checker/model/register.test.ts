@@ -11,7 +11,7 @@ test("a register holds the last written value, initially null", () => {
   expect(register.step(null, op("w1"))).toBe(1);
   expect(register.step(1, op("r1"))).toBe(1);
   expect(register.step(1, op("r2"))).toBe(INCONSISTENT);
-  expect(register.fs).not.toContain("cas");
+  expect(register.operations).not.toHaveProperty("cas");
 });
 
 test("a cas succeeds only if the register holds the expected value", () => {
