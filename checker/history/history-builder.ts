@@ -9,6 +9,7 @@
 
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "../model/signatures.js";
 import type { Json } from "./event.js";
+import { takeChosenValue } from "./chosen-values.js";
 import { CodeNumbers, Keys } from "./elements.js";
 import { Ints } from "./growable.js";
 import type { MicroOperations } from "./micro-operations.js";
@@ -19,7 +20,6 @@ import { operationNamed } from "./proposals.js";
 import { ABSENT, type HistoryRecord } from "./record.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
 import {
-  ADD,
   CAS,
   FAIL_WORD,
   FALSE,
@@ -513,9 +513,7 @@ export class HistoryBuilder {
     const { isStoring, isRefusable, isRead } = this.#meanings[table.f[row]!]!;
     const argument = table.value[row];
     if (record.result === argument && !isRead) this.hasEchoes = true;
-    // Words such as ok and true have the codes up to ADD.
-    const isValue = record.value >= 0 || (record.value < ADD && record.value !== ABSENT);
-    if (isStoring && argument === NULL && isValue) table.value[row] = record.value;
+    if (isStoring) takeChosenValue(table, row, record.value);
     // It changed nothing. The result stays, because the linearizability check holds the database to it.
     if (result === FALSE && argument !== FALSE && isRefusable) table.type[row] = FAIL;
     if (result === ABSENT && isRead)

@@ -264,6 +264,8 @@ export class OperationTable {
   readonly siblings = new Map<number, number>();
   readonly lines = new Ints();
   readonly finalReads = new Set<number>();
+  /** The names of the operations whose value was chosen at execution. */
+  readonly choosing = new Set<number>();
 
   constructor(values: Values) {
     this.values = values;

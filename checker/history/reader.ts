@@ -10,6 +10,7 @@
 
 import { BinaryFormat, isBinaryLog } from "./binary-format.js";
 import { CallTable } from "./calls.js";
+import { assignUnknownValues } from "./chosen-values.js";
 import {
   type Doubt,
   doubtEchoes,
@@ -218,6 +219,11 @@ export class HistoryReader {
     translateWorkloads(table);
     splitTuples(table, problems);
     if (this.#options.keepResults !== true) translateEmptyResults(mapper, table);
+    const assigned = this.#options.keepResults === true ? 0 : assignUnknownValues(table);
+    if (assigned > 0)
+      assumed.push(
+        `${formatCount(assigned, "operation")} without a value or an answer may have stored what nobody else did`,
+      );
     const literal = historyOf(table.columns(found), operations.rest());
     const { values, ties, returns } = mapper.mapping;
     const numbered = values === "numbers" ? withNumbers(literal) : literal;

@@ -6,6 +6,7 @@
  */
 
 import { returnsValue, signatureOf } from "../model/signatures.js";
+import { takeChosenValue } from "./chosen-values.js";
 import type { Problems } from "./history-builder.js";
 import { FAIL, OK, type OperationTable } from "./operation-columns.js";
 import { NULL } from "./values.js";
@@ -46,6 +47,8 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
     if (tuple === argument)
       value[row] = values.lengthOf(tuple) === 3 ? values.ofList(values.itemsOf(tuple), 1, 3) : values.member(tuple, 1);
     // An error may not repeat the key. Other results stay as they are.
-    if (values.lengthOf(answer) === 2 && values.member(answer, 0) === on) result[row] = values.member(answer, 1);
+    if (values.lengthOf(answer) !== 2 || values.member(answer, 0) !== on) continue;
+    result[row] = values.member(answer, 1);
+    if (type[row] === OK) takeChosenValue(table, row, result[row]!);
   }
 }

@@ -1,0 +1,49 @@
+/** Values that a client chooses when it executes an operation, so that only the answer shows them: `add nil` returns 7. */
+
+import { answerOf, returnsValue, signatureOf } from "../model/signatures.js";
+import { addTo } from "../base/lists.js";
+import { INFO, OK, type OperationTable, rowsByCompletion } from "./operation-columns.js";
+import { ABSENT } from "./record.js";
+import { ADD, NULL } from "./values.js";
+
+/** Takes the answer of an operation that stores its argument, and has none, as that argument. */
+export function takeChosenValue(table: OperationTable, row: number, answer: number): void {
+  // Words such as ok and true have the codes up to ADD.
+  if (table.value[row] !== NULL || (answer < 0 && answer >= ADD) || answer === ABSENT) return;
+  if (signatureOf(table.names.names[table.f[row]!]!)?.argument !== "value") return;
+  table.value[row] = answer;
+  table.choosing.add(table.f[row]!);
+}
+
+/**
+ * Such an operation without an answer may have stored any value. The earliest one gets the first value that was read and
+ * that nobody else stored, and so on: it can take effect at any later time, so no other assignment explains more.
+ * Returns how many got a value.
+ */
+export function assignUnknownValues(table: OperationTable): number {
+  const { count, f, key, type, value, result, values, choosing, completed } = table;
+  if (choosing.size === 0) return 0;
+  const { names } = table.names;
+  const waiting = new Map<number, number[]>();
+  const stored = new Set<string>();
+  for (let row = count - 1; row >= 0; row--) {
+    if (type[row] === INFO && value[row] === NULL && choosing.has(f[row]!)) addTo(waiting, key[row]!, row);
+    if (returnsValue(names[f[row]!]!)) continue;
+    for (const code of [value[row]!, ...values.itemsOf(value[row]!)]) stored.add(`${key[row]} ${code}`);
+  }
+  let assigned = 0;
+  for (const row of rowsByCompletion(completed.subarray(0, count))) {
+    const [rows, answer] = [waiting.get(key[row]!) ?? [], result[row]!];
+    if (rows.length === 0 || type[row] !== OK || !returnsValue(names[f[row]!]!)) continue;
+    const isList = values.lengthOf(answer) !== -1;
+    // A count is no value that somebody stored.
+    if (stored.has(`${key[row]} ${answer}`) || (!isList && answerOf(names[f[rows[0]!]!]!) !== "none")) continue;
+    for (const code of isList ? values.itemsOf(answer) : [answer]) {
+      if (code === NULL || rows.length === 0 || stored.has(`${key[row]} ${code}`)) continue;
+      stored.add(`${key[row]} ${code}`);
+      value[rows.pop()!] = code;
+      assigned++;
+    }
+  }
+  return assigned;
+}
