@@ -35,6 +35,7 @@ export function assignUnknownValues(table: OperationTable): number {
   for (const row of rowsByCompletion(completed.subarray(0, count))) {
     const [rows, answer] = [waiting.get(key[row]!) ?? [], result[row]!];
     if (rows.length === 0 || type[row] !== OK || !returnsValue(names[f[row]!]!)) continue;
+    if (table.emptyAnswers.has(table.invoked[row]!)) continue;
     const isList = values.lengthOf(answer) !== -1;
     // A count is no value that somebody stored.
     if (stored.has(`${key[row]} ${answer}`) || (!isList && answerOf(names[f[rows[0]!]!]!) !== "none")) continue;

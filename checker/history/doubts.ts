@@ -156,8 +156,8 @@ export const withReturnedStates = (history: History): History =>
         return isDone ? { result: value } : { f: "read", value: null };
       });
 
-/** Replaces results such as "empty" of queues and stacks by null, unless such an element was added. */
-export function translateEmptyResults(mapper: Mapper, table: OperationTable): void {
+/** Marks results such as "empty" of queues and stacks, unless such an element was added. A user's model sees them as they are. */
+export function markEmptyAnswers(mapper: Mapper, table: OperationTable): void {
   const { count, names, f, type, value, result, values } = table;
   const isTaking = names.names.map((name) => answerOf(name) === "element");
   if (!isTaking.includes(true)) return;
@@ -168,7 +168,7 @@ export function translateEmptyResults(mapper: Mapper, table: OperationTable): vo
     const [name, text] = [names.names[f[row]!]!, values.text(code)];
     if (!isEmptyWord(text) || hasRule(mapper, name, text)) continue;
     mapper.addRule(`${name}:${text}=no`);
-    result[row] = NULL;
+    table.emptyAnswers.add(table.invoked[row]!);
   }
 }
 

@@ -53,6 +53,8 @@ export interface OperationColumns {
   readonly initial: ReadonlyMap<string | null, Json>;
   /** The invocations of the reads that are marked as final: all faults had ended, and the nodes had time to recover. */
   readonly finalReads: ReadonlySet<number>;
+  /** The invocations of the takes whose result, such as -1, means to the built-in models that nothing was found. */
+  readonly emptyAnswers: ReadonlySet<number>;
   /** Returns a row as an object. */
   operation(row: number): Operation;
   /** The line of each event. Empty if the history was not read from a file. */
@@ -91,13 +93,20 @@ export function withChanges(
   history: History,
   change: (operation: Operation, row: number) => Partial<Operation> | null,
 ): History {
-  const { initial, finalReads, lines } = columnsOf(history);
   const operations = history.operations.flatMap((operation, row) => {
     const changes = change(operation, row);
     return changes === null ? [] : copyOperation(operation, changes);
   });
-  const columns = columnsFrom(operations.sort((a, b) => a.invoked - b.invoked));
-  return historyOf({ ...columns, initial, finalReads, lines }, history);
+  return withOperations(
+    history,
+    operations.sort((a, b) => a.invoked - b.invoked),
+  );
+}
+
+/** The same history with other operations, which are in the order of their invocations. */
+export function withOperations(history: History, operations: readonly Operation[]): History {
+  const { initial, finalReads, emptyAnswers, lines } = columnsOf(history);
+  return historyOf({ ...columnsFrom(operations), initial, finalReads, emptyAnswers, lines }, history);
 }
 
 /** The same history, with an unknown outcome for the operations in `rows`. */
@@ -264,6 +273,7 @@ export class OperationTable {
   readonly siblings = new Map<number, number>();
   readonly lines = new Ints();
   readonly finalReads = new Set<number>();
+  readonly emptyAnswers = new Set<number>();
   /** The names of the operations whose value was chosen at execution. */
   readonly choosing = new Set<number>();
 
@@ -313,6 +323,7 @@ export class OperationTable {
       count,
       initial: new Map(),
       finalReads: this.finalReads,
+      emptyAnswers: this.emptyAnswers,
       operation: (row) => new StoredOperation(columns, row),
       values: this.values,
       process: this.process.subarray(0, count),

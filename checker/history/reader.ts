@@ -19,7 +19,7 @@ import {
   doubtTies,
   doubtUnusedFields,
   doubtTextsOfNumbers,
-  translateEmptyResults,
+  markEmptyAnswers,
   withNumbers,
   withReturnedStates,
 } from "./doubts.js";
@@ -218,7 +218,7 @@ export class HistoryReader {
     const found = transactions.count === 0 ? null : transactions.finish(table.columns());
     translateWorkloads(table);
     splitTuples(table, problems);
-    if (this.#options.keepResults !== true) translateEmptyResults(mapper, table);
+    if (this.#options.keepResults !== true) markEmptyAnswers(mapper, table);
     const assigned = this.#options.keepResults === true ? 0 : assignUnknownValues(table);
     if (assigned > 0)
       assumed.push(

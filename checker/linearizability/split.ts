@@ -76,14 +76,16 @@ const isOfObject = ({ f }: Operation, model: Model<unknown>): boolean =>
 const answeredFalse = (op: Operation): boolean => op.type === "fail" && op.result === false && op.error === null;
 
 /** Removes failed operations and reads with an unknown outcome. Returns plain objects, because models may copy them. */
-export function effective(operations: readonly Operation[], model: Model<unknown>): readonly Operation[] {
+export function effective(history: History, model: Model<unknown>): readonly Operation[] {
+  const emptyAnswers = builtInName(model) === null ? null : columnsOf(history).emptyAnswers;
   const kept: Operation[] = [];
-  for (const stored of operations) {
+  for (const stored of history.operations) {
     const isRestored = answeredFalse(stored);
     const op = isRestored ? copyOperation(stored, { type: "ok" }) : copyOperation(stored);
     if (op.type === "fail" || !isOfObject(op, model)) continue;
     if (isRestored && builtInName(model) !== null && !isRefused(op)) continue;
-    if (op.type === "ok" || model.effect(op) !== "read") kept.push(op);
+    if (emptyAnswers?.has(op.invoked) === true) kept.push({ ...op, result: null });
+    else if (op.type === "ok" || model.effect(op) !== "read") kept.push(op);
   }
   return kept;
 }

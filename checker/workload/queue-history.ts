@@ -3,6 +3,7 @@
 import { completionOf, countOutcomes } from "./evidence.js";
 import type { Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
+import { columnsOf } from "../history/operation-columns.js";
 import { type Element, collectElements } from "./elements.js";
 import { isArray } from "../base/json.js";
 
@@ -27,6 +28,7 @@ export interface QueueHistory {
 
 export const parseQueueHistory = (history: History): QueueHistory => {
   const { all, idOf } = collectElements(history, "enqueue");
+  const { emptyAnswers } = columnsOf(history);
   const removals: Removal[] = [];
   const empties: { op: Operation; completed: number; drain: boolean }[] = [];
   const silent: Operation[] = [];
@@ -40,7 +42,8 @@ export const parseQueueHistory = (history: History): QueueHistory => {
     if (op.f === "drain" && op.type === "info")
       problem ??= { op, why: "drain with unknown outcome: the removed elements are not known" };
     if (op.type !== "ok") continue;
-    if (op.f === "dequeue" && op.result === null) empties.push({ op, completed, drain: false });
+    if (op.f === "dequeue" && (op.result === null || emptyAnswers.has(op.invoked)))
+      empties.push({ op, completed, drain: false });
     else if (op.f === "dequeue") take(op, op.result);
     else if (op.f === "drain" && isArray(op.result)) {
       for (const value of op.result) take(op, value);

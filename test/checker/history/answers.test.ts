@@ -2,6 +2,10 @@
 
 import { expect, test } from "vitest";
 import { type CheckOptions, checkHistory, HistoryError } from "../../../checker/check-history.js";
+import { checkLinearizable } from "../../../checker/check-linearizable.js";
+import { readHistory } from "../../../checker/history/reader.js";
+import { INCONSISTENT } from "../../../checker/model/model.js";
+import { defineModel } from "../../../checker/model/user.js";
 import { events, inTurn } from "./in-turn.js";
 
 /** The verdict, or why the text is refused. */
@@ -29,4 +33,20 @@ test("each such operation without an answer explains one unknown value", () => {
   expect(verdictOf(after("add", "add nil -> 10", "read nil -> #{10 11 12}"))).toBe("invalid");
   expect(verdictOf(after("write", "write nil -> 10", "read nil -> 11"))).toBe("valid");
   expect(verdictOf(after("write", "write nil -> 10", "read nil -> 11", "read nil -> 10"))).toBe("invalid");
+});
+
+test("a dequeue's -1 is empty for the built-in checkers, and stays -1 for a user's model", () => {
+  const text = inTurn("dequeue nil -> -1", "enqueue 1", "dequeue nil -> 1");
+  const model = defineModel<readonly unknown[]>({
+    name: "queue",
+    init: [],
+    step: (queue, { f, value, result }) =>
+      f === "enqueue" ? [...queue, value] : result === (queue[0] ?? -1) ? queue.slice(1) : INCONSISTENT,
+  });
+  const read = readHistory(text);
+  if (!read.ok) throw new Error(text);
+  expect(checkLinearizable(read.history, { model }).status).toBe("valid");
+  expect(checkLinearizable(read.history).status).toBe("valid");
+  expect(verdictOf(text, { workload: { name: "queue" } })).toBe("valid");
+  expect(verdictOf(text, { workload: { name: "total-queue" } })).toBe("valid");
 });
