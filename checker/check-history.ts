@@ -8,6 +8,7 @@ import { doubtInitial, type Initial, withInitial } from "./history/initial.js";
 import type { History } from "./history/operation.js";
 import { columnsOf, withChanges } from "./history/operation-columns.js";
 import { type Problem, type ReadHistory, readHistory, type ReadOptions } from "./history/reader.js";
+import { suggestModel } from "./history/suggest-model.js";
 import { judgeHistory, type JudgeOptions, type RunVerdict } from "./judge.js";
 import type { Verdict } from "./verdict.js";
 import { chooseWorkload, type WorkloadChoice } from "./workload/detect.js";
@@ -120,8 +121,11 @@ export function checkHistory(
   ];
   const resolve = { invalid: confirmViolation, valid: confirmValid, unknown: () => first }[first.verdict.status];
   const judged = resolve(first, { history: read.history, doubts, judge });
+  const { model = "auto" } = options;
+  const builtIn =
+    workload !== null || typeof model === "object" ? null : model === "auto" ? suggestModel(read.history) : model;
   for (const doubt of judged.verdict.status === "unknown" ? [] : doubts) {
-    const because = doubt.affects?.(proofOf(judged.verdict)) ?? null;
+    const because = doubt.affects?.(proofOf(judged.verdict), builtIn) ?? null;
     if (because !== null) throw new HistoryError([{ line: 0, message: because }]);
   }
   const isDetected = workload === null && options.workload?.name === undefined && options.model === undefined;

@@ -5,7 +5,8 @@
  * reading has one too, and a valid verdict if the strict reading is valid too.
  */
 
-import { answerOf, returnsValue } from "../model/signatures.js";
+import type { ModelName } from "../model/models.js";
+import { answerOf, MODEL_OPERATIONS, returnsValue, type Signatures } from "../model/signatures.js";
 import { canonical } from "./canonical.js";
 import type { Json } from "./event.js";
 import type { Mapper } from "./mapper.js";
@@ -14,7 +15,7 @@ import type { History, Operation } from "./operation.js";
 import { columnsOf, NEVER, OK, type OperationTable, withChanges, withUnknownOutcome } from "./operation-columns.js";
 import { isEmptyWord, proposeOutcome } from "./proposals.js";
 import { suggestModel } from "./suggest-model.js";
-import { isNumberText, NULL } from "./values.js";
+import { FALSE, isNumberText, NULL, TRUE } from "./values.js";
 import { isArray } from "../base/json.js";
 
 /** The history under another reading, and a sentence that names the doubt and the option that settles it. */
@@ -31,8 +32,11 @@ export interface Doubt {
   /** null: there is no such reading of this history. */
   lenient?(history: History): Reading | null;
   strict?(history: History): Reading | null;
-  /** For what has no other reading: the sentence, if a verdict with these events as its proof may depend on it. */
-  affects?(witness: readonly number[]): string | null;
+  /**
+   * For what has no other reading: the sentence, if a verdict with these events as its proof may depend on it. `model`: the
+   * built-in model that gave the verdict, if one did.
+   */
+  affects?(witness: readonly number[], model: ModelName | null): string | null;
 }
 
 /** Fields that no rule mentions may be keys, arguments or outcomes, unless they are the same in all operations concerned. */
@@ -86,6 +90,32 @@ export function doubtOutcomes({ guesses }: Mapper, rows: readonly number[]): rea
 
 const hasRule = ({ mapping }: Mapper, f: string, text: string): boolean =>
   mapping.outcomes.some((rule) => rule.of === f && selects(rule.text, text));
+
+/** An answer that the model does not use may say what was written, or contradict the rest. */
+export const doubtUnusedAnswers = ({ mapping }: Mapper, history: History): Doubt => ({
+  refuses: true,
+  affects(witness, model) {
+    if (model === null) return null;
+    const { count, names, f, key, type, value, result, values, invoked, lines } = columnsOf(history);
+    const signatures: Signatures = MODEL_OPERATIONS[model];
+    const answers = names.map((name) => signatures[name]?.answer ?? "other");
+    const events = new Set(witness);
+    const accused = new Set(events.size === 0 ? [] : key.filter((_, row) => events.has(invoked[row]!)));
+    for (let row = 0; row < count; row++) {
+      const answer = answers[f[row]!];
+      const code = result[row]!;
+      if (answer === "value" || code === value[row] || code === NULL || code === TRUE || type[row] !== OK) continue;
+      if (answer === "element" || answer === "other" || (answer !== "none" && code === FALSE)) continue;
+      const [name, text] = [names[f[row]!]!, values.text(code)];
+      if ((name === "delete" && (code === 0 || code === 1)) || text === "" || proposeOutcome(text) === "ok") continue;
+      if (mapping.returns === "argument" && values.itemsOf(value[row]!)[1] === code) continue;
+      if (events.size > 0 && !accused.has(key[row]!)) continue;
+      if (mapping.outcomes.some((rule) => rule.of === name && rule.kind === "ok" && selects(rule.text, text))) continue;
+      return `the ${name} of line ${lines[invoked[row]!]} answered ${text.slice(0, 60)}, which the model ${model} does not use: add --model FILE with a model that does, or --map '${name}:*=ok' if these answers do not matter`;
+    }
+    return null;
+  },
+});
 
 /** A read that returned what nobody wrote may have returned its outcome, or an envelope around the value. */
 export function doubtResults(mapper: Mapper): readonly Doubt[] {

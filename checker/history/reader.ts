@@ -17,6 +17,7 @@ import {
   doubtOutcomes,
   doubtResults,
   doubtTies,
+  doubtUnusedAnswers,
   doubtUnusedFields,
   doubtTextsOfNumbers,
   markEmptyAnswers,
@@ -252,6 +253,7 @@ export class HistoryReader {
               ? [doubtTextsOfNumbers(mapper.isJepsen || format === "log")]
               : []),
             ...(calls.strictOrder === null || ties !== undefined ? [] : [doubtTies(calls.strictOrder)]),
+            doubtUnusedAnswers(mapper, history),
             ...doubtUnusedFields(mapper, history, operations.unused.view()),
           ],
       test:

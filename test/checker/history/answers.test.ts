@@ -50,3 +50,15 @@ test("a dequeue's -1 is empty for the built-in checkers, and stays -1 for a user
   expect(verdictOf(text, { workload: { name: "queue" } })).toBe("valid");
   expect(verdictOf(text, { workload: { name: "total-queue" } })).toBe("valid");
 });
+
+test("there is no verdict while the model ignores an answer that could matter", () => {
+  const versioned = inTurn("write [7 [nil 30]] -> [7 [1 30]]", "read [7 nil] -> [7 [1 30]]");
+  expect(verdictOf(versioned)).toBe(
+    "the write of line 1 answered [1,30], which the model register does not use: add --model FILE with a model that does, or --map 'write:*=ok' if these answers do not matter",
+  );
+  const exchanges = inTurn("write 1", "write 2 -> 9", "read nil -> 2");
+  expect(verdictOf(exchanges)).toContain("answered 9");
+  expect(verdictOf(exchanges, { map: "write:*=ok" })).toBe("valid");
+  expect(verdictOf(inTurn("add 5 -> 0", "read nil -> [5]"))).toContain("answered 0");
+  expect(verdictOf(inTurn("write [1 5] -> [1 9]", "write [2 5]", "read [2 nil]"))).toBe("invalid");
+});
