@@ -9,6 +9,7 @@
 
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "../model/signatures.js";
 import type { Json } from "./event.js";
+import { describeOtherSteps } from "./transaction-columns.js";
 import { takeChosenValue } from "./chosen-values.js";
 import { CodeNumbers, Keys } from "./elements.js";
 import { Ints } from "./growable.js";
@@ -549,7 +550,10 @@ export class HistoryBuilder {
   #completeTransaction(record: HistoryRecord, row: number): void {
     if (record.isTransaction) {
       if (this.#micro.problem !== null) this.#wrong(record, this.#micro.problem);
-      this.#transactions.complete(this.table.transaction.buffer[row]!, record.line);
+      // After an error, clients report the steps that they got to. Then the request says what may have happened.
+      const isAnswer = this.#transactions.complete(this.table.transaction.buffer[row]!, record.line);
+      if (!isAnswer && record.type === OK_WORD)
+        this.#inconsistent(record, describeOtherSteps(this.#placeOf(this.table.invoked[row]!)));
     } else if (record.type === OK_WORD) this.#wrong(record, '"value" is missing: what did this transaction read?');
   }
 

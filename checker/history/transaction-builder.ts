@@ -136,27 +136,33 @@ export class TransactionBuilder {
     return txn;
   }
 
-  /** Adds the results of a transaction. Almost always, its micro-operations are those of the invocation. */
-  complete(txn: number, line: number): void {
+  /**
+   * Adds the results of a transaction. Returns false if the described micro-operations are not those of its invocation,
+   * which may only leave out the values that it writes, or be empty.
+   */
+  complete(txn: number, line: number): boolean {
     const start = this.#begin;
     const end = this.#end;
     const offset = this.#start.buffer[txn]! - start;
-    let isSame = this.#length.buffer[txn] === end - start;
-    for (let at = start; isSame && at < end; at++) {
-      isSame =
-        this.#kinds[at] === this.#kinds[offset + at] &&
-        this.#keyOf[at] === this.#keyOf[offset + at] &&
-        (this.#kinds[at] === READ || this.#targets[at] === this.#targets[offset + at]);
+    const length = this.#length.buffer[txn]!;
+    if (length !== 0 && length !== end - start) return false;
+    let isSame = length !== 0;
+    for (let at = start; at < start + length; at++) {
+      if (this.#kinds[at] !== this.#kinds[offset + at] || this.#keyOf[at] !== this.#keyOf[offset + at]) return false;
+      if (this.#kinds[at] === READ || this.#targets[at] === this.#targets[offset + at]) continue;
+      if (this.#elements.codes.buffer[this.#targets[offset + at]!] !== NULL) return false;
+      isSame = false;
     }
     if (!isSame) {
       this.#forget(txn);
       this.#keep(txn, line);
-      return;
+      return true;
     }
     for (let at = start; at < end; at++) {
       this.#targets[offset + at] = this.#targets[at]!;
       this.#lengths[offset + at] = this.#lengths[at]!;
     }
+    return true;
   }
 
   /** The described micro-operations are those of the transaction. */
@@ -169,7 +175,7 @@ export class TransactionBuilder {
     this.#begin = this.#end;
   }
 
-  /** The completion differs from the invocation. The completion counts, so the invocation's writes are removed. */
+  /** The completion has the values that the invocation left out, so the invocation's writes are removed. */
   #forget(txn: number): void {
     const start = this.#start.buffer[txn]!;
     for (let at = start; at < start + this.#length.buffer[txn]!; at++) {

@@ -7,6 +7,9 @@
  * instead of 10 GB.
  */
 
+import { isArray } from "../base/json.js";
+import { isReadStep } from "../model/signatures.js";
+import { canonical } from "./canonical.js";
 import type { Json } from "./event.js";
 
 export type TransactionWorkload = "list-append" | "rw-register";
@@ -129,3 +132,20 @@ export const mopValue = (history: TxnHistory, mop: number): readonly [string, Js
     list ? listRead(history, mop).map((element) => history.elementValue(element)) : history.elementValue(target),
   ];
 };
+
+/** Whether the answer of a transaction repeats its steps. The request may be empty, or leave out values. */
+export function repeatsSteps(request: Json, answer: Json): boolean {
+  if (!isArray(request) || request.length === 0 || !isArray(answer)) return true;
+  return (
+    request.length === answer.length &&
+    request.every((step, i) => {
+      const [[f = null, key = null, value = null], done] = [isArray(step) ? step : [], answer[i]!];
+      const isOpen = value === null || isReadStep(f);
+      const expected = isOpen ? [f, key] : [f, key, value];
+      return isArray(done) && canonical(done.slice(0, expected.length)) === canonical(expected);
+    })
+  );
+}
+
+export const describeOtherSteps = (request: string): string =>
+  `the answer of this transaction has other steps than its request (${request}): record every step in both, in the same order`;

@@ -5,7 +5,7 @@ import type { History, Operation } from "./operation.js";
 import { columnsFrom, columnsOf } from "./operation-columns.js";
 import { MicroOperations } from "./micro-operations.js";
 import { TransactionBuilder } from "./transaction-builder.js";
-import type { TxnHistory, TransactionWorkload } from "./transaction-columns.js";
+import { describeOtherSteps, repeatsSteps, type TxnHistory, type TransactionWorkload } from "./transaction-columns.js";
 import { Values } from "./values.js";
 import { isArray } from "../base/json.js";
 import { memoize } from "../base/memoize.js";
@@ -44,10 +44,13 @@ export function fromOperations(operations: readonly Operation[], workload: Trans
   for (const { type, value, result, invoked } of transactions) {
     builder.begin();
     const line = invoked + 1;
+    const isAnswer = result !== null && repeatsSteps(value, result);
     const problem =
-      type === "ok" && result === null
-        ? "a transaction that ended ok has no result"
-        : micro.readValue(result ?? value, values.code(type));
+      type !== "ok" || isAnswer
+        ? micro.readValue(isAnswer ? result : value, values.code(type))
+        : result === null
+          ? "a transaction that ended ok has no result"
+          : describeOtherSteps(`event ${invoked}`);
     if (problem !== null) builder.problem(line, "malformed", `${JSON.stringify(value)}: ${problem}`);
     else if (micro.problem !== null) builder.problem(line, "unexpected-operation", micro.problem);
     builder.add(line);

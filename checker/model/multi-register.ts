@@ -9,6 +9,7 @@
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { type Operation, copyOperation } from "../history/operation.js";
+import { describeOtherSteps, repeatsSteps } from "../history/transaction-columns.js";
 import { operationIdentity } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
 import { isReadStep, isWriteStep, MODEL_OPERATIONS } from "./signatures.js";
@@ -55,7 +56,9 @@ export const createMultiRegister = (initial: State): Model<State> => ({
   problem: (op) =>
     parseMicroOperations(op) === null
       ? `txn at ${op.invoked} is ${canonical(op.type === "ok" ? op.result : op.value)}, expected a list of ["read" or "write", key, value]`
-      : null,
+      : op.type === "ok" && !repeatsSteps(op.value, op.result)
+        ? describeOtherSteps(`event ${op.invoked}`)
+        : null,
 });
 
 /** The reads and writes of a transaction; only its writes if the outcome is unknown. null if the value is malformed. */

@@ -62,3 +62,21 @@ test("there is no verdict while the model ignores an answer that could matter", 
   expect(verdictOf(inTurn("add 5 -> 0", "read nil -> [5]"))).toContain("answered 0");
   expect(verdictOf(inTurn("write [1 5] -> [1 9]", "write [2 5]", "read [2 nil]"))).toBe("invalid");
 });
+
+test.each([
+  "[[:r 2 nil] [:w 2 5] [:r 3 nil]] -> [[:r 2 nil]]",
+  "[[:r 2 nil]] -> [[:r 2 nil] [:w 2 5]]",
+  "[[:r 2 nil]] -> [[:r 3 nil]]",
+  "[[:append 2 5]] -> [[:append 2 6]]",
+])("a transaction whose answer has other steps is refused: %s", (steps) => {
+  expect(verdictOf(inTurn(`txn ${steps}`))).toContain("has other steps than its request (line 1)");
+  const long = steps.replaceAll(":r", ":read").replaceAll(/:w|:append/g, ":write");
+  expect(checkHistory(inTurn(`txn ${long}`)).verdict.because).toContain("has other steps than its request");
+});
+
+test("the request of a transaction may leave out values, and counts if there is no answer", () => {
+  const read = "txn [[:r 3 nil]] -> [[:r 3 5]]";
+  expect(verdictOf(inTurn("txn [[:w 3 nil]] -> [[:w 3 5]]", read))).toBe("valid");
+  const cut = events("1 invoke txn [[:r 2 nil] [:w 3 5]]", "1 info txn [[:r 2 nil]]");
+  expect(verdictOf(`${cut}\n${inTurn(read)}`)).toBe("valid");
+});

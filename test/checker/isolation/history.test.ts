@@ -202,10 +202,10 @@ describe("input errors are reported with their line, not as anomalies", () => {
   });
 });
 
-test("if a completion differs from its invocation, the completion counts", () => {
+test("a value that the invocation leaves out is taken from the completion", () => {
   const h = fromEvents(
     events(`
-      0 invoke append x 1
+      0 invoke append x
       0 ok     append x 2`),
     "list-append",
   );

@@ -162,8 +162,14 @@ export function randomObjectEvents(draw: Draw, name: keyof typeof SIMULATED, sha
     op.result = objects.get(op.key)!(op.f, op.value);
     // Wrong results of a counter's updates would hide those of its reads. `everyday.test.ts` has them.
     const mayBeWrong = name !== "counter" || op.f === "read";
-    if (draw() < shape.wrong && mayBeWrong)
-      op.result = op.result === "refused" ? null : pick(draw, [op.result, ...results]);
+    if (draw() < shape.wrong && mayBeWrong) {
+      const seen = [op.result, ...results];
+      // A transaction keeps its steps, and reads a value of any step so far.
+      const misread = (step: Json[]) =>
+        step[0] === "read" ? step.with(2, pick(draw, seen.flat() as Json[][])[2]!) : step;
+      op.result =
+        op.f === "txn" ? (op.result as Json[][]).map(misread) : op.result === "refused" ? null : pick(draw, seen);
+    }
     if (op.result !== "refused") results.push(op.result);
   };
   while (left > 0 || open.length > 0) {
