@@ -1,5 +1,6 @@
 /**
- * A counter: `increment` and `decrement` change it by the argument (default 1), `read` returns it. Initially 0.
+ * A counter: `increment` and `decrement` change it by the argument (default 1), `read` returns it. Initially 0, which
+ * may be read as null.
  *
  * A number that an update returns is its argument, the new count or the old count. The whole history must follow one of
  * these conventions. The result `{ count: n }` is not the argument.
@@ -31,7 +32,7 @@ export const createCounter = (initial: number): Model<CounterState> => ({
   operations: MODEL_OPERATIONS.counter,
   step(state, op) {
     const [count, possible] = typeof state === "number" ? [state, ANY] : state;
-    if (op.f === "read") return op.type !== "ok" || op.result === count ? state : INCONSISTENT;
+    if (op.f === "read") return op.type !== "ok" || (op.result ?? 0) === count ? state : INCONSISTENT;
     const [after, result] = [count + amountOf(op), numberIn(op.result)];
     if (!returnsNumber(op)) return possible === ANY ? after : [after, possible];
     const fitting =
@@ -51,7 +52,7 @@ export const createCounter = (initial: number): Model<CounterState> => ({
       : operations,
   }),
   problem(op) {
-    const value = op.f === "read" ? (op.type === "ok" ? op.result : 0) : op.value;
+    const value = op.f === "read" ? (op.type === "ok" ? (op.result ?? 0) : 0) : op.value;
     if (parseInteger(value) !== null || (op.f !== "read" && value === null)) return null;
     return `${op.f} at ${op.invoked} has the value ${canonical(value)}, expected a whole number`;
   },

@@ -1,5 +1,5 @@
 /**
- * A set with `add`, `remove`, `contains` and `read` (all elements). Initially empty.
+ * A set with `add`, `remove`, `contains` and `read` (all elements). Initially empty, which may be read as null.
  *
  * A boolean result of `add` or `remove` says whether the set changed; other results are ignored. The order of a read does
  * not matter, but a read that lists an element twice is illegal.
@@ -21,7 +21,7 @@ export const setModel: Model<State> = {
   init: [],
   operations: MODEL_OPERATIONS.set,
   step(state, op) {
-    if (op.f === "read") return op.type !== "ok" || sameElements(state, op.result) ? state : INCONSISTENT;
+    if (op.f === "read") return op.type !== "ok" || sameElements(state, op.result ?? []) ? state : INCONSISTENT;
     const element = canonical(op.value);
     const had = state.includes(element);
     const changed = op.f === "contains" ? had : op.f === "add" ? !had : had;
@@ -48,7 +48,7 @@ export const setModel: Model<State> = {
   },
   problem(op) {
     if (op.type !== "ok") return null;
-    if (op.f === "read" && !isListOf(op.result)) {
+    if (op.f === "read" && op.result !== null && !isArray(op.result)) {
       return `read at ${op.invoked} returned ${canonical(op.result)}, expected the list of elements`;
     }
     return op.f === "contains" && typeof op.result !== "boolean"
@@ -56,8 +56,6 @@ export const setModel: Model<State> = {
       : null;
   },
 };
-
-const isListOf = (value: Json): boolean => value !== null && isArray(value);
 
 const membersOf = (value: Json): readonly Json[] => (isArray(value) ? value : []);
 

@@ -44,7 +44,7 @@ export const checkEventualCounter = (history: History): Verdict<EventualCounterD
   const details = createDetails(adds, finalReads, sums, impossible.length);
   const unsupported = [
     ...adds.map((op) => [op, op.value] as const),
-    ...reads.map((op) => [op, op.result] as const),
+    ...reads.map((op) => [op, op.result ?? 0] as const),
   ].find(([, value]) => !isInteger(value));
   if (unsupported !== undefined) {
     const [op, value] = unsupported;

@@ -80,3 +80,10 @@ test("the request of a transaction may leave out values, and counts if there is 
   const cut = events("1 invoke txn [[:r 2 nil] [:w 3 5]]", "1 info txn [[:r 2 nil]]");
   expect(verdictOf(`${cut}\n${inTurn(read)}`)).toBe("valid");
 });
+
+test("a counter or set that was never changed may read as nil", () => {
+  expect(verdictOf(inTurn("read nil", "add 7", "read nil -> 7"))).toBe("valid");
+  expect(verdictOf(inTurn("add 7", "read nil -> 7", "read nil"))).toBe("invalid");
+  expect(verdictOf(inTurn("read nil", "add 7", "read nil -> [7]"))).toBe("valid");
+  expect(verdictOf(inTurn("add 7", "read nil -> [7]", "read nil"))).toBe("invalid");
+});
