@@ -44,8 +44,8 @@ export interface BankDetails {
 }
 
 /**
- * Checks every ok `read`, whose result is an object from account to balance, or a list of balances. Errors are unknown accounts, missing
- * balances, a wrong total and, unless allowed, negative balances. Sound if transfers are atomic: then no state has these
+ * Checks every ok `read`, whose result is an object from account to balance, or a list of balances. An account without a row has no money. Errors are unknown
+ * accounts, balances that are no numbers, a wrong total and, unless allowed, negative balances. Sound if transfers are atomic: then no state has these
  * errors, whether or not transfers of unknown outcome took effect. Not complete: a read of a state that never existed
  * passes if its total is right.
  */
@@ -101,7 +101,7 @@ const findErrors = (
     };
   }
   const unexpected = [...balances.keys()].filter((account) => !accounts.includes(account));
-  const missing = accounts.filter((account) => typeof balances.get(account) !== "number");
+  const missing = accounts.filter((account) => balances.has(account) && typeof balances.get(account) !== "number");
   const numbers = [...balances.values()].filter((balance) => typeof balance === "number");
   const total = missing.length > 0 ? null : sumBalances(numbers);
   const below = accounts.filter((account) => Number(balances.get(account) ?? 0) < 0);

@@ -1,7 +1,7 @@
 /** Detects the workload of a history from its operations. */
 
 import type { Json } from "../history/event.js";
-import type { History } from "../history/operation.js";
+import type { History, Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
 import { transactionsOf } from "../history/transactions.js";
 import type { SetFullOptions } from "./set-full.js";
@@ -98,7 +98,8 @@ const readsAccounts = (history: History): boolean =>
   history.operations.some(({ result }) => !isArray(result) && result !== null);
 
 /**
- * The initial balances, according to the first complete read. If later reads differ, at least one is wrong in any case.
+ * The total according to the first complete read. If later reads differ, at least one is wrong in any case. The accounts
+ * are those of that read and of the transfers, because an account without money may have no row.
  * Accounts may not be overdrawn, as in Jepsen's test.
  */
 function bankOptionsOf({ operations }: History): BankOptions {
@@ -107,10 +108,15 @@ function bankOptionsOf({ operations }: History): BankOptions {
     const balances = Object.values<Json>(result);
     if (balances.length === 0 || !balances.every((balance) => typeof balance === "number")) continue;
     return {
-      accounts: Object.keys(result),
+      accounts: [...new Set([...Object.keys(result), ...operations.flatMap(listNamedAccounts)])],
       total: sumBalances(balances),
       negative: false,
     };
   }
   return { accounts: [], total: 0, negative: false };
 }
+
+const listNamedAccounts = ({ f, value }: Operation): readonly string[] =>
+  (f !== "read" && isObject(value) ? [value["from"], value["to"]] : []).flatMap((account) =>
+    typeof account === "number" || typeof account === "string" ? String(account) : [],
+  );

@@ -87,3 +87,12 @@ test("a counter or set that was never changed may read as nil", () => {
   expect(verdictOf(inTurn("read nil", "add 7", "read nil -> [7]"))).toBe("valid");
   expect(verdictOf(inTurn("add 7", "read nil -> [7]", "read nil"))).toBe("invalid");
 });
+
+test("accounts may come and go, as long as the total stays", () => {
+  const moved = (amount: number) => ["read nil -> {0 100}", `transfer {:from 0 :to 3 :amount ${amount}}`];
+  expect(verdictOf(inTurn(...moved(4), "read nil -> {0 96 3 4}"))).toBe("valid");
+  expect(verdictOf(inTurn(...moved(100), "read nil -> {3 100}"))).toBe("valid");
+  expect(verdictOf(inTurn(...moved(4), "read nil -> {0 100 3 4}"))).toBe("invalid");
+  expect(verdictOf(inTurn(...moved(4), "read nil -> {0 96}"))).toBe("invalid");
+  expect(verdictOf(inTurn(...moved(4), "read nil -> {0 96 5 4}"))).toBe("invalid");
+});

@@ -134,7 +134,7 @@ test("bank: a read is valid exactly if transfers can lead to it", () => {
     const balances = Object.fromEntries(names.map((name, at) => [name, read[at]!]));
     const { status } = checkBank(historyOf([...row(0, "read", null, balances)]), { ...options, negative });
     const possible = spreads(negative ? -10 : 0).some(
-      (spread) => names === accounts && spread.every((balance, at) => balance === read[at]),
+      (spread) => !names.includes("d") && spread.every((balance, at) => balance === (balances[accounts[at]!] ?? 0)),
     );
     answers.add(status);
     if (status !== (possible ? "valid" : "invalid")) wrong.push({ balances, negative, status });
