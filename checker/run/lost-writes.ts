@@ -39,7 +39,7 @@ function readCount({ checker, status, details }: Verdict<unknown>): number | nul
     const appends = (details as Partial<IsolationDetails> | null)?.lostAppends;
     return appends === undefined || appends.judged === 0 ? null : appends.lost;
   }
-  if (status === "unknown") return null;
+  if (status === "unknown" || details === null) return null;
   if (checker === "kafka" || checker === "log") return (details as KafkaDetails).counts["lost"] ?? 0;
   return ELEMENT_CHECKERS.includes(checker) ? (details as { readonly lostCount: number }).lostCount : null;
 }

@@ -36,11 +36,11 @@ export function chooseWorkload(
   // Without times, only the order within a session is known.
   const consistency = choice.consistency ??
     test.consistency ?? [hasRealTime ? "strict-serializable" : "strong-session-serializable"];
-  // The checkers of sets and counters know one object only.
-  const stated = columnsOf(history).keys.length > 0 && test.workload !== "kafka" ? undefined : test.workload;
   const name =
     choice.name ??
-    (model !== undefined && model !== "auto" ? undefined : (stated ?? detectWorkload(history, consistency)?.name));
+    (model !== undefined && model !== "auto"
+      ? undefined
+      : (test.workload ?? detectWorkload(history, consistency)?.name));
   if (name === undefined || name === "register" || name === "unique-register") return null;
   if (name === "list-append" || name === "rw-register") return { stepsMax, ...choice, name, consistency };
   // Jepsen's checker allows stale reads by default.

@@ -1,9 +1,12 @@
 /** Selects and runs the checker for a workload. */
 
-import type { History } from "../history/operation.js";
+import { addTo } from "../base/lists.js";
+import { formatCount } from "../base/text.js";
+import type { History, Operation } from "../history/operation.js";
+import { columnsOf, withOperations } from "../history/operation-columns.js";
 import { checkIsolation, type IsolationOptions } from "../check-isolation.js";
 import { transactionsAs } from "../history/transactions.js";
-import type { Verdict } from "../verdict.js";
+import { type Verdict, worstValidity } from "../verdict.js";
 import { checkBank } from "./bank.js";
 import { checkCausalReverse } from "./causal-reverse.js";
 import { checkCounter, checkPnCounter } from "./counter.js";
@@ -21,26 +24,42 @@ import { checkTotalQueue } from "./total-queue.js";
 import { checkUniqueIds } from "./unique-ids.js";
 import { checkWatch } from "./watch.js";
 
+/** Runs the checker of one object for each key, as Jepsen's independent tests do. The verdict is that of the worst key. */
+const forEachKey =
+  <Options>(check: (history: History, options: Options) => Verdict<unknown>) =>
+  (history: History, options: Options): Verdict<unknown> => {
+    if (columnsOf(history).keys.length < 2) return check(history, options);
+    const parts = new Map<string | null, Operation[]>();
+    for (const op of history.operations) addTo(parts, op.key, op);
+    const verdicts = [...parts].map(([key, part]) => ({ key, ...check(withOperations(history, part), options) }));
+    const status = worstValidity(verdicts);
+    const worst = verdicts.filter((one) => one.status === status);
+    const { key, ...first } = worst[0]!;
+    const more = worst.length === 1 ? "" : ` (and ${formatCount(worst.length - 1, "more key")})`;
+    // The figures of one key would be taken for those of all.
+    return { ...first, because: `key ${key}: ${first.because}${more}`, details: null };
+  };
+
 /** The checkers that decide one workload each, by its name. The second parameter has the options. */
 const CHECKERS = {
-  bank: checkBank,
+  bank: forEachKey(checkBank),
   "long-fork": checkLongFork,
   monotonic: checkMonotonic,
   "causal-reverse": checkCausalReverse,
   "unique-ids": checkUniqueIds,
-  counter: checkCounter,
-  "pn-counter": checkPnCounter,
-  set: checkSet,
-  "set-full": checkSetFull,
-  queue: checkFifoQueue,
-  "total-queue": checkTotalQueue,
+  counter: forEachKey(checkCounter),
+  "pn-counter": forEachKey(checkPnCounter),
+  set: forEachKey(checkSet),
+  "set-full": forEachKey(checkSetFull),
+  queue: forEachKey(checkFifoQueue),
+  "total-queue": forEachKey(checkTotalQueue),
   watch: checkWatch,
   lock: checkLock,
   log: (history: History): Verdict<unknown> => ({ ...checkKafka(history), checker: "log" }),
   echo: checkEcho,
   kafka: checkKafka,
-  "eventual-set": checkEventualSet,
-  "eventual-counter": checkEventualCounter,
+  "eventual-set": forEachKey(checkEventualSet),
+  "eventual-counter": forEachKey(checkEventualCounter),
 };
 type Checkers = typeof CHECKERS;
 
@@ -67,7 +86,6 @@ export const checkerForWorkload = (name: CheckableWorkload["name"]): WorkloadChe
   return name === "list-append" || name === "rw-register" ? "isolation" : name;
 };
 
-/** @throws RangeError for registers and for unknown consistency models */
 /** Runs the checker of a workload, such as `{ name: "set" }`. @throws RangeError for registers: use `checkLinearizable` */
 export const checkWorkload = (history: History, workload: CheckableWorkload): Verdict<unknown> => {
   const { name } = workload;

@@ -96,3 +96,12 @@ test("accounts may come and go, as long as the total stays", () => {
   expect(verdictOf(inTurn(...moved(4), "read nil -> {0 96}"))).toBe("invalid");
   expect(verdictOf(inTurn(...moved(4), "read nil -> {0 96 5 4}"))).toBe("invalid");
 });
+
+test("the objects of a workload under several keys are independent", () => {
+  const adds = ["add [1 5]", "add [2 6]", "read [1 nil] -> [1 [5]]"];
+  const options = { workload: { name: "set" } } as const;
+  expect(verdictOf(inTurn(...adds, "read [2 nil] -> [2 [6]]"), options)).toBe("valid");
+  expect(checkHistory(inTurn(...adds, "read [2 nil] -> [2 []]"), options).verdict.because).toBe(
+    "set: key 2: wrong final read (#6): 1 acknowledged element lost (6)",
+  );
+});
