@@ -31,6 +31,10 @@ const MAELSTROM_WORKLOADS = [
   ["unique-ids", "unique-ids"],
 ] as const;
 
+/** kvtest's name for a workload of Maelstrom. Other names stay, also `pn-counter`, which kvtest has too. */
+export const translateWorkloadName = (name: string): string =>
+  name === "pn-counter" ? name : (MAELSTROM_WORKLOADS.find(([one]) => one === name)?.[1] ?? name);
+
 /** A member that only the results of one of Jepsen's checkers have. */
 const CHECKERS: readonly (readonly [workload: StatedWorkload, member: RegExp])[] = [
   ["eventual-counter", /:final-reads\s/],

@@ -67,6 +67,7 @@ export const MODEL_OPERATIONS = {
 /** Further operations, which only the checkers of workloads know. */
 const WORKLOAD_OPERATIONS: Signatures = {
   transfer: { argument: "other", answer: "none", writes: true },
+  inc: UPDATE,
   broadcast: STORE,
   send: UPDATE,
   poll: { ...PEEK, argument: "other" },

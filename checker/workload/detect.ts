@@ -60,7 +60,7 @@ export function detectWorkload(history: History, consistency: readonly string[])
   const transactions = transactionsOf(history);
   if (names.length === 0) return null;
   const has = (name: string): boolean => names.includes(name);
-  if (has("txn") && isMonotonic(history)) return { name: "monotonic" };
+  if ((has("txn") && isMonotonic(history)) || (has("inc") && readsAccounts(history))) return { name: "monotonic" };
   if (transactions !== null) return { name: transactions.workload, consistency };
   if (has("transfer") || (names.every((name) => name === "read") && readsAccounts(history)))
     return { name: "bank", ...bankOptionsOf(history) };

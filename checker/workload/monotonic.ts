@@ -8,6 +8,7 @@ import type { Verdict } from "../verdict.js";
 import { unsupportedHistory, unknownVerdict, collectWitness } from "./evidence.js";
 import { type MicroOp, parseMicroOps } from "./written-once.js";
 import { formatCount } from "../base/text.js";
+import { isObject } from "../base/json.js";
 import { addTo } from "../base/lists.js";
 
 export interface MonotonicOptions {
@@ -38,6 +39,8 @@ interface Observation {
  * `realTime` strictly serializable) transactions, and for snapshot isolation if transactions that add read only their own
  * keys. Complete for ok observations: without a cycle there is an order in which no key decreases. Values that cannot be
  * reached by the additions are left to `counter`. O(n log n).
+ *
+ * In Jepsen's histories, `inc` and `read` return their observation as a map from keys to numbers.
  */
 export const checkMonotonic = (
   history: History,
@@ -90,13 +93,18 @@ const parseObservations = (history: History): Read => {
   const observations: Observation[] = [];
   let torn: { readonly op: Operation; readonly key: string } | null = null;
   for (const op of history.operations) {
-    const requested = parseMicroOps(op.value);
+    const isOfJepsen = (op.f === "inc" || op.f === "read") && isObject(op.result);
+    const requested = isOfJepsen ? [] : parseMicroOps(op.value);
+    if (requested === null && op.type === "ok" && op.f === "read")
+      return { ok: false, op, why: `read ${JSON.stringify(op.result).slice(0, 60)}, expected numbers by key` };
     if (requested === null) continue;
     const wrong = requested.find((mop) => !isGrowing(mop));
     if (wrong !== undefined)
       return { ok: false, op, why: `${JSON.stringify(wrong)}: expected reads, and additions of positive amounts` };
     if (op.type !== "ok") continue;
-    const done = parseMicroOps(op.result);
+    const done = isOfJepsen
+      ? Object.entries(op.result).map(([key, value]): MicroOp => ["r", key, value])
+      : parseMicroOps(op.result);
     if (done === null)
       return { ok: false, op, why: `returned ${JSON.stringify(op.result)}, expected micro-operations` };
     const seen = new Map<string, number>();

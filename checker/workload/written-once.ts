@@ -2,7 +2,8 @@
 
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
-import { endOf, type History, type Operation } from "../history/operation.js";
+import { addTo } from "../base/lists.js";
+import { copyOperation, endOf, type History, type Operation } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
 import { isArray } from "../base/json.js";
 import { collectWitness } from "./evidence.js";
@@ -41,8 +42,28 @@ export interface WriteOnceHistory {
   readonly problem: { readonly op: Operation; readonly why: string } | null;
 }
 
-/** Uses all operations whose value is a list of micro-operations [f, key, value], and ignores the others. */
+/**
+ * Jepsen records a `write` of an id, and a `read` that lists the ids under its key. These are transactions on one key for
+ * each id, in which a read covers all ids.
+ */
+function toTransactions(operations: readonly Operation[]): readonly Operation[] {
+  const nameOf = (key: string | null, id: Json): Json => (key === null ? id : `${key}/${canonical(id)}`);
+  const ids = new Map<string | null, Json[]>();
+  for (const { f, key, value } of operations) if (f === "write") addTo(ids, key, value);
+  return operations.map((op) => {
+    if (op.f === "write") return copyOperation(op, { value: [["w", nameOf(op.key, op.value), true]] });
+    if (op.f !== "read") return op;
+    const listed = op.result ?? [];
+    const read = (value: Json) => (id: Json) => ["r", nameOf(op.key, id), value];
+    const all = (ids.get(op.key) ?? []).map(read(null));
+    return copyOperation(op, { value: all, result: isArray(listed) ? [...all, ...listed.map(read(true))] : listed });
+  });
+}
+
+/** Uses all operations whose value is a list of micro-operations [f, key, value], or else the writes and reads of ids. */
 export const parseWriteOnceHistory = (history: History): WriteOnceHistory => {
+  const { operations } = history;
+  const hasSteps = operations.some(({ value }) => parseMicroOps(value) !== null);
   const writes = new Map<string, KeyWrite>();
   const readers: Operation[] = [];
   const reject = (op: Operation, why: string): WriteOnceHistory => ({
@@ -51,7 +72,7 @@ export const parseWriteOnceHistory = (history: History): WriteOnceHistory => {
     phantoms: [],
     problem: { op, why },
   });
-  for (const op of history.operations) {
+  for (const op of hasSteps ? operations : toTransactions(operations)) {
     const mops = parseMicroOps(op.value);
     if (mops === null) continue;
     const kinds = new Set(mops.map(([f]) => f));

@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import { checkHistory, type CheckOptions, HistoryError, selectOperations } from "../../checker/check-history.js";
 import type { History } from "../../checker/history/operation.js";
+import { translateWorkloadName } from "../../checker/history/jepsen.js";
 import { FORMATS, type ReadHistory } from "../../checker/history/reader.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
@@ -30,7 +31,8 @@ export interface CheckResult {
 }
 
 /** `path`: "-" is standard input. `warn` gets one line at a time. @throws UsageError with all problems of the input */
-export async function checkPath(path: string, flags: CheckFlags, warn: Warn): Promise<CheckResult> {
+export async function checkPath(path: string, given: CheckFlags, warn: Warn): Promise<CheckResult> {
+  const flags = given.workload === undefined ? given : { ...given, workload: translateWorkloadName(given.workload) };
   const options = await readCheckOptions(path, flags, warn);
   return checkLoaded(path, options, flags);
 }

@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { type CheckOptions, checkHistory, HistoryError } from "../../../checker/check-history.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
+import { translateWorkloadName } from "../../../checker/history/jepsen.js";
 import { readHistory } from "../../../checker/history/reader.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { defineModel } from "../../../checker/model/user.js";
@@ -104,4 +105,31 @@ test("the objects of a workload under several keys are independent", () => {
   expect(checkHistory(inTurn(...adds, "read [2 nil] -> [2 []]"), options).verdict.because).toBe(
     "set: key 2: wrong final read (#6): 1 acknowledged element lost (6)",
   );
+});
+
+test("causal-reverse judges writes and reads of ids", () => {
+  const during = (...seen: string[]) =>
+    [
+      events("1 invoke read [9 nil]"),
+      inTurn("write [9 1]", "write [8 1]", "write [9 2]"),
+      events(`1 ok read [9 #{${seen.join(" ")}}]`),
+    ].join("\n");
+  const options = { workload: { name: "causal-reverse" } } as const;
+  expect(verdictOf(during("1"), options)).toBe("valid");
+  expect(verdictOf(during("2"), options)).toBe("invalid");
+  expect(verdictOf(during("1", "3"), options)).toBe("invalid");
+});
+
+test("monotonic judges increments and reads that return maps", () => {
+  const first = ["inc 0 -> {0 0}", "read {0 nil 1 nil} -> {0 0 1 -1}", "inc 1 -> {}"];
+  expect(verdictOf(inTurn(...first, "read {0 nil 1 nil} -> {0 0 1 0}"))).toBe("valid");
+  expect(verdictOf(inTurn(...first, "read {0 nil 1 nil} -> {0 -1 1 0}"))).toBe("invalid");
+});
+
+test("the workloads of Maelstrom are known by its names", () => {
+  expect(["broadcast", "txn-list-append", "bank"].map(translateWorkloadName)).toEqual([
+    "eventual-set",
+    "list-append",
+    "bank",
+  ]);
 });
