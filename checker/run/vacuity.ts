@@ -59,11 +59,10 @@ export const checkVacuity = (
     ...explainMissingEffects(history, counts),
     ...(options === undefined ? [] : [...collectReasons(counts, judged), ...explainEarlyCrashes(history, options)]),
   ];
-  const idle = faults.filter(({ effective }) => effective === false).length;
   return {
     checker: "not-vacuous",
     status: reasons.length === 0 ? "valid" : "unknown",
-    because: reasons.length === 0 ? describeCounts(counts, idle, both) : `Inconclusive: ${reasons.join("; ")}.`,
+    because: reasons.length === 0 ? describeCounts(counts, faults, both) : `Inconclusive: ${reasons.join("; ")}.`,
     witness: [],
     details: { ...counts, faults, reasons },
   };
@@ -215,13 +214,20 @@ const nameOf = ({ id, f }: FaultFacts): string => `fault ${id}${f === null ? "" 
 
 const describeCounts = (
   { okReads, okWrites, began, effective, overlapped }: Counts,
-  idle: number,
+  facts: readonly FaultFacts[],
   both: number,
 ): string => {
+  const idle = facts.filter((fault) => fault.effective === false).length;
+  const unknown = facts.filter((fault) => fault.effective === null).length;
+  const effects = [
+    ...(unknown === facts.length ? [] : [`${effective} effective`]),
+    ...(idle === 0 ? [] : [`${idle} without effect`]),
+    ...(unknown === 0 ? [] : [`${unknown} of unknown effect`]),
+  ];
   const faults =
     began === 0
       ? "no fault was planned"
-      : `${formatCount(began, "fault")}, ${effective} effective, ${idle === 0 ? "" : `${idle} without effect, `}${formatCount(overlapped, "operation")} during faults`;
+      : `${formatCount(began, "fault")}, ${effects.join(", ")}, ${formatCount(overlapped, "operation")} during faults`;
   const operations = [
     ...(okReads > both ? [formatCount(okReads - both, "ok read")] : []),
     ...(okWrites > both ? [formatCount(okWrites - both, "ok write")] : []),
