@@ -185,6 +185,7 @@ const verdict = (
     details: {
       ...empty,
       decided: true,
+      ...(broken.length === 0 ? {} : { broken: names(broken) }),
       anomalyTypes,
       counts,
       tolerated,

@@ -348,6 +348,10 @@ export function nameProperty({ checker, details }: Verdict<unknown>): string {
   return (checker === "isolation" ? models : checker === "consistency" ? claimed : undefined)?.join(", ") ?? checker;
 }
 
+/** Like `nameProperty`, without the claimed models that hold. */
+export const nameViolatedProperty = (verdict: Verdict<unknown>): string =>
+  (verdict.details as { readonly broken?: readonly string[] } | null)?.broken?.join(", ") || nameProperty(verdict);
+
 /** A few words, such as "not linearizable". */
 export function describeVerdict({ checker, status }: Verdict<unknown>): string {
   if (isEvidence({ checker })) return status === "invalid" ? "a node failed" : "inconclusive";

@@ -118,7 +118,7 @@ export interface StrongestVerdictOptions extends StrongestOptions {
 export const checkStrongest = (
   history: History,
   { claimed = ["linearizable"], ...options }: StrongestVerdictOptions = {},
-): Verdict<StrongestConsistency & { readonly claimed: readonly string[] }> => {
+): Verdict<StrongestConsistency & { readonly claimed: readonly string[]; readonly broken: readonly string[] }> => {
   const found = strongestConsistency(history, options);
   const claims = claimed.map((name): ModelFinding => {
     const model = parseConsistencyName(name);
@@ -134,7 +134,7 @@ export const checkStrongest = (
     because: describeStrongest(found, broken?.model),
     // The witness must match the model whose violation the sentence explains.
     witness: broken === undefined ? [] : (found.models.find(({ model }) => model === explained) ?? broken).witness,
-    details: { ...found, claimed },
+    details: { ...found, claimed, broken: claimed.filter((_, i) => claims[i]!.status === "invalid") },
   };
 };
 

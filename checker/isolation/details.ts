@@ -77,6 +77,8 @@ export interface IsolationDetails {
   readonly workload: TransactionWorkload;
   /** The claimed levels, by their main names. */
   readonly models: readonly string[];
+  /** Those of them that are violated, if there are any. */
+  readonly broken?: readonly string[];
   readonly transactions: { readonly ok: number; readonly info: number; readonly fail: number };
   /** False if the history could not be checked at all. */
   readonly decided: boolean;

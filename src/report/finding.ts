@@ -2,7 +2,7 @@
 
 import { drawOperations } from "../../checker/counterexample/picture.js";
 import type { ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
-import { describeVerdict, nameProperty } from "../../checker/judge.js";
+import { describeVerdict, nameViolatedProperty } from "../../checker/judge.js";
 import type { Verdict } from "../../checker/verdict.js";
 import { capitalize, formatOperation, truncate } from "./chart/format.js";
 import { escapeInvisible } from "./chart/html.js";
@@ -35,7 +35,9 @@ export function describeFinding(
 }
 
 const describeViolatedClaim = (verdict: Verdict<unknown>): string =>
-  ["isolation", "consistency"].includes(verdict.checker) ? `not ${nameProperty(verdict)}` : describeVerdict(verdict);
+  ["isolation", "consistency"].includes(verdict.checker)
+    ? `not ${nameViolatedProperty(verdict)}`
+    : describeVerdict(verdict);
 
 /** Includes only operations on the keys of the anomaly, if these are known. */
 function formatTransaction(

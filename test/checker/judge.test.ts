@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
-import { judgeHistory } from "../../checker/judge.js";
+import { checkHistory } from "../../checker/check-history.js";
+import { judgeHistory, nameViolatedProperty } from "../../checker/judge.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { defineModel } from "../../checker/model/user.js";
+import { inTurn } from "./history/in-turn.js";
 
 test("a checker that throws makes the verdict unknown and keeps its stack trace", () => {
   const broken = defineModel<number>({
@@ -27,4 +29,16 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
       details: { stack: expect.stringContaining("judge.test.ts") },
     },
   ]);
+});
+
+test("a violation names only the claims that are violated", () => {
+  const consistency = ["strong-read-committed", "strong-session-serializable"];
+  const { verdict } = checkHistory(inTurn("txn [[:append 3 1]]", "txn [[:r 3 nil]] -> [[:r 3 []]]"), {
+    workload: { consistency },
+  });
+  expect(nameViolatedProperty(verdict.verdicts[0]!)).toBe("strong-session-serializable");
+  const stale = checkHistory(inTurn("write 1", "read nil"), { consistency: ["monotonic-reads", "read-your-writes"] });
+  expect(nameViolatedProperty(stale.verdict.verdicts.find(({ checker }) => checker === "consistency")!)).toBe(
+    "read-your-writes",
+  );
 });
