@@ -10,7 +10,7 @@ import { builtInName, type Model } from "./model/model.js";
 import { casPair } from "./model/register.js";
 import { isRefused } from "./model/answer.js";
 import type { KeyCheck, KeyResult } from "./linearizability/key-check.js";
-import { EXPLAIN_STEPS_MAX, STEPS_MAX } from "./linearizability/merge.js";
+import { createExplainBudget, STEPS_MAX } from "./linearizability/merge.js";
 import { ObjectKey } from "./linearizability/object-key.js";
 import { registersIn } from "./linearizability/register-history.js";
 import { RegisterKey } from "./linearizability/register-key.js";
@@ -72,7 +72,11 @@ function checkAsRegister(model: Model<unknown>, operations: readonly Operation[]
   return new RegisterKey(registersIn(columnsFrom(accesses), initial)[0]!);
 }
 
-export const summarizeKeyCheck = (check: KeyCheck, options: KeyOptions): KeyResult => ({
+export const summarizeKeyCheck = (
+  check: KeyCheck,
+  options: KeyOptions,
+  budget = createExplainBudget([check]),
+): KeyResult => ({
   key: check.key,
   operations: check.operations,
   answer: check.answer,
@@ -82,5 +86,5 @@ export const summarizeKeyCheck = (check: KeyCheck, options: KeyOptions): KeyResu
   ...(options.order === true && check.answer === "valid"
     ? { order: check.findOrder(options.stepsMax ?? STEPS_MAX) }
     : {}),
-  counterexample: options.explain !== false && check.answer === "invalid" ? check.explain(EXPLAIN_STEPS_MAX) : null,
+  counterexample: options.explain !== false && check.answer === "invalid" ? check.explain(budget) : null,
 });

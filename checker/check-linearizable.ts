@@ -15,7 +15,14 @@ import type { Verdict } from "./verdict.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
 import type { KeyCheck, KeyResult } from "./linearizability/key-check.js";
 import { createKeyChecks, summarizeKeyCheck } from "./check-keys.js";
-import { EXPLAINED_MAX, type Found, ROUND_STEPS, STEPS_MAX, mergeResults } from "./linearizability/merge.js";
+import {
+  createExplainBudget,
+  EXPLAINED_MAX,
+  type Found,
+  ROUND_STEPS,
+  STEPS_MAX,
+  mergeResults,
+} from "./linearizability/merge.js";
 import { choose, type ModelChoice } from "./linearizability/split.js";
 
 /** The model, and the limits of the search. */
@@ -49,7 +56,10 @@ function checkAllKeys(history: History, options: LinearizableOptions = {}): Foun
   const { checks, abandoned } = searchKeys(createKeyChecks(model, history, options.initial), stepsMax);
   const explainedMax = options.explain === false ? 0 : EXPLAINED_MAX;
   const explained = new Set(checks.filter(({ answer }) => answer === "invalid").slice(0, explainedMax));
-  const results = checks.map((check) => summarizeKeyCheck(check, { ...options, explain: explained.has(check) }));
+  const budget = createExplainBudget(checks);
+  const results = checks.map((check) =>
+    summarizeKeyCheck(check, { ...options, explain: explained.has(check) && budget.left > 0 }, budget),
+  );
   return { model: model.name, results: [...results, ...abandoned], stepsMax, problem: null };
 }
 

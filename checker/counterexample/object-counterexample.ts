@@ -1,6 +1,6 @@
 /** Creates the counterexample of a shrunk history. Long ones are shown only from some moment on. */
 
-import { minimize } from "../base/minimize.js";
+import { minimize, type RemainingSteps } from "../base/minimize.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { isText } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
@@ -34,6 +34,7 @@ interface Finding {
   readonly stuck: { readonly operation: Operation; readonly state: unknown } | null;
   /** Whether some operations are proven illegal from the initial state. */
   readonly isIllegal: (part: readonly Operation[]) => boolean;
+  readonly budget: RemainingSteps;
 }
 
 export function explainObject(finding: Finding): Counterexample {
@@ -88,7 +89,7 @@ function explainStuck(finding: Finding, { operation, state }: NonNullable<Findin
  * of what was read, and as many as it takes to make the counterexample illegal by itself.
  */
 function findCauses(finding: Finding, shown: readonly Operation[]): readonly Operation[] {
-  const { model, history, shrunk, isIllegal } = finding;
+  const { model, history, shrunk, isIllegal, budget } = finding;
   const named = new Set(shown.map((op) => op.invoked));
   const others = shrunk.withReads.filter((op) => !named.has(op.invoked));
   const first = Math.min(...named);
@@ -99,8 +100,9 @@ function findCauses(finding: Finding, shown: readonly Operation[]): readonly Ope
   const suffices = (more: readonly Operation[]): boolean => isIllegal(inOrder([...more, ...needed, ...shown]));
   for (let count = 0; ; count = 2 * count + 1) {
     const latest = rest.slice(Math.max(0, rest.length - count));
-    if (count < rest.length && !suffices(latest)) continue;
-    const fewest = latest.length > MINIMIZED_MAX ? latest : minimize(latest, (some) => (suffices(some) ? some : null));
+    if (count < rest.length && (budget.left <= 0 || !suffices(latest))) continue;
+    const fewest =
+      latest.length > MINIMIZED_MAX ? latest : minimize(latest, (some) => (suffices(some) ? some : null), budget);
     return [...fewest, ...needed];
   }
 }

@@ -1,11 +1,11 @@
 /**
  * Reduces an illegal history to a minimal illegal part by removing reads, groups of operations and whole elements. No single
- * one of these can be removed from the result.
+ * one of these can be removed from the result, unless the budget ran out.
  */
 
 import type { Operation } from "../history/operation.js";
 import type { Model } from "../model/model.js";
-import { minimize } from "../base/minimize.js";
+import { minimize, type RemainingSteps } from "../base/minimize.js";
 
 /** The result of shrinking a history. */
 export interface ShrunkHistory {
@@ -28,47 +28,53 @@ export const isRemovable = (model: Model<unknown>, op: Operation): boolean =>
 const nameOf = (model: Model<unknown>, op: Operation): string | null =>
   model.effect(op) === "read" ? `read ${op.invoked}` : (model.group?.(op) ?? null);
 
-/** Shrinks a second time if operations were reduced, because a reduced operation may have become a read. */
-export function shrinkObjectHistory(
-  history: readonly Operation[],
-  model: Model<unknown>,
-  isIllegal: (part: readonly Operation[]) => boolean,
-): ShrunkHistory {
-  const first = shrinkOnce(history, model, isIllegal);
+export interface Proof {
+  /** Counts its steps in `budget`. */
+  readonly isIllegal: (part: readonly Operation[]) => boolean;
+  readonly budget: RemainingSteps;
+}
+
+/**
+ * `history` must be illegal. Shrinks a second time if operations were reduced, because a reduced operation may have become
+ * a read.
+ */
+export function shrinkObjectHistory(history: readonly Operation[], model: Model<unknown>, proof: Proof): ShrunkHistory {
+  const first = shrinkOnce(history, model, proof);
   if (first.only === null) return first;
-  const second = shrinkOnce(first.withReads, model, isIllegal);
+  const second = shrinkOnce(first.withReads, model, proof);
   return { ...second, only: second.only ?? first.only, isReduced: first.isReduced || second.isReduced };
 }
 
-function shrinkOnce(
-  history: readonly Operation[],
-  model: Model<unknown>,
-  isIllegal: (part: readonly Operation[]) => boolean,
-): ShrunkHistory {
-  const pieceOf = (op: Operation): string | null => nameOf(model, op);
+function shrinkOnce(history: readonly Operation[], model: Model<unknown>, { isIllegal, budget }: Proof): ShrunkHistory {
   const elements = new Set(history.flatMap((op) => model.elements?.(op) ?? []));
-  const pieces: Piece[] = [
+  const all = history.map((op) => ({ op, piece: nameOf(model, op) }));
+  const pieces: readonly Piece[] = [
     ...[...elements].map((name): Piece => ({ kind: "element", name })),
-    ...new Set(history.flatMap((op) => pieceOf(op) ?? [])),
-  ].map((piece): Piece => (typeof piece === "string" ? { kind: "operations", name: piece } : piece));
-  const partOf = (kept: readonly Piece[]): readonly Operation[] => {
+    ...[...new Set(all.flatMap(({ piece }) => piece ?? []))].map((name): Piece => ({ kind: "operations", name })),
+  ];
+  const select = (from: typeof all, kept: readonly Piece[]): typeof all => {
     const names = new Set(kept.flatMap((piece) => (piece.kind === "operations" ? [piece.name] : [])));
     const left = new Set(kept.flatMap((piece) => (piece.kind === "element" ? [piece.name] : [])));
-    return history.flatMap((op) => {
-      const piece = pieceOf(op);
+    return from.flatMap(({ op, piece }) => {
       if (piece !== null && !names.has(piece)) return [];
-      return (model.restrict === undefined ? op : model.restrict(op, left)) ?? [];
+      const reduced = model.restrict === undefined ? op : model.restrict(op, left);
+      return reduced === null ? [] : { op: reduced, piece };
     });
   };
-  const isProof = (some: readonly Piece[]): boolean => isIllegal(partOf(some));
-  const kept =
-    pieces.length > 0 && isProof(pieces) ? minimize(pieces, (rest) => (isProof(rest) ? rest : null)) : pieces;
-  const allReads = [
-    ...kept.filter(({ kind }) => kind === "element"),
-    ...pieces.filter(
-      ({ kind, name }) => kind === "operations" && (name.startsWith("read ") || kept.some((one) => one.name === name)),
-    ),
-  ];
+  const partOf = (kept: readonly Piece[]): readonly Operation[] => select(all, kept).map(({ op }) => op);
+  // Each attempt starts from what is left, so it gets cheaper as the part gets smaller.
+  let current = all;
+  const keep = (rest: readonly Piece[]): readonly Piece[] | null => {
+    const part = select(current, rest);
+    if (!isIllegal(part.map(({ op }) => op))) return null;
+    current = part;
+    return rest;
+  };
+  const kept = minimize(pieces, keep, budget);
+  const isKept = new Set(kept);
+  const allReads = pieces.filter(
+    (one) => isKept.has(one) || (one.kind === "operations" && one.name.startsWith("read ")),
+  );
   const left = kept.flatMap((piece) => (piece.kind === "element" ? [piece.name] : []));
   const [operations, original] = [partOf(kept), new Set(history)];
   return {

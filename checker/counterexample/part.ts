@@ -6,6 +6,7 @@
  * part, is an order of the part. If the part has no order, neither has the history.
  */
 
+import type { RemainingSteps } from "../base/minimize.js";
 import { RegisterAutomaton } from "../linearizability/automaton.js";
 import { type RegisterHistory, NONE } from "../linearizability/register-history.js";
 import { Search } from "../linearizability/search.js";
@@ -19,11 +20,6 @@ export interface Part {
 
 export const positionsOf = ({ writes, reads }: Part): readonly number[] =>
   [...new Set([...writes, ...reads])].sort((a, b) => a - b);
-
-/** Remaining steps for all queries. */
-export interface RemainingSteps {
-  left: number;
-}
 
 export interface PartQuery {
   readonly part: Part;

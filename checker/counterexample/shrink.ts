@@ -10,10 +10,10 @@
  */
 
 import { Origins } from "./origins.js";
-import { type RemainingSteps, isIllegal, type Part, positionsOf } from "./part.js";
+import { isIllegal, type Part, positionsOf } from "./part.js";
 import { NONE, type RegisterHistory } from "../linearizability/register-history.js";
 import { Sources } from "../linearizability/sources.js";
-import { minimize } from "../base/minimize.js";
+import { minimize, type RemainingSteps } from "../base/minimize.js";
 
 /** Number of latest operations that are tried first; doubled until they suffice. */
 const WINDOW = 16;
@@ -36,10 +36,10 @@ export class Shrinker {
   /** Number of steps of the last proof. */
   #proofSteps = 0;
 
-  constructor(history: RegisterHistory, stepsMax: number) {
+  constructor(history: RegisterHistory, budget: RemainingSteps) {
     this.#history = history;
     this.#sources = new Sources(history);
-    this.#budget = { left: stepsMax };
+    this.#budget = budget;
   }
 
   /** Minimizes the operations at `positions`, together with the writes that they need. */
@@ -104,11 +104,16 @@ export class Shrinker {
 
   #smallest(whole: Part, until: number, origins: Origins): ShrinkResult {
     const shrunk = (order: "oldest first" | "newest first"): Part => {
-      const halves = minimize(halvesOf(whole, order), (rest) => {
-        const part = this.#partOf(rest, origins);
-        const stepsMax = Math.max(TRY_STEPS_MAX, TRY_FACTOR * this.#proofSteps);
-        return part.reads.size > 0 && this.#proves(part, until, stepsMax) ? halvesOf(part, order) : null;
-      });
+      const halves = minimize(
+        halvesOf(whole, order),
+        (rest) => {
+          this.#budget.left -= rest.length;
+          const part = this.#partOf(rest, origins);
+          const stepsMax = Math.max(TRY_STEPS_MAX, TRY_FACTOR * this.#proofSteps);
+          return part.reads.size > 0 && this.#proves(part, until, stepsMax) ? halvesOf(part, order) : null;
+        },
+        this.#budget,
+      );
       return this.#partOf(halves, origins);
     };
     const first = shrunk("oldest first");

@@ -7,6 +7,7 @@ import { memoize } from "../base/memoize.js";
 import { minimize } from "../base/minimize.js";
 import { type Operation } from "../history/operation.js";
 import { indexSources, isGet, textOf } from "../model/kv.js";
+import type { Proof } from "./object-shrink.js";
 
 const SOURCES_MAX = 8;
 
@@ -14,13 +15,13 @@ const SOURCES_MAX = 8;
 export function shrinkText(
   history: readonly Operation[],
   suspects: readonly (readonly Operation[])[],
-  isIllegal: (part: readonly Operation[]) => boolean,
+  { isIllegal, budget }: Proof,
 ): readonly Operation[] | null {
   const findSources = memoize(indexSources(history));
   const complete = (some: readonly Operation[]): readonly Operation[] =>
     [...new Set([...some, ...some.filter(isGet).flatMap(findSources)])].sort((a, b) => a.invoked - b.invoked);
   const shrink = (some: readonly Operation[]): readonly Operation[] => {
-    const kept = complete(minimize(some, (rest) => (isIllegal(complete(rest)) ? rest : null)));
+    const kept = complete(minimize(some, (rest) => (isIllegal(complete(rest)) ? rest : null), budget));
     // A get may have been kept only for the sake of its writes.
     const fewer = kept
       .filter(isGet)

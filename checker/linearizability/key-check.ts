@@ -1,5 +1,6 @@
 /** The check of one independent part of an object, usually a key. */
 
+import type { RemainingSteps } from "../base/minimize.js";
 import { Backtracking } from "./backtracking.js";
 import type { Counterexample } from "./details.js";
 import type { SearchInput } from "./levels.js";
@@ -24,8 +25,8 @@ export abstract class KeyCheck {
 
   protected abstract createInput(): SearchInput;
 
-  /** Returns a minimal illegal part. Only for invalid keys. */
-  abstract explain(stepsMax: number): Counterexample;
+  /** Returns an illegal part, which is minimal unless the budget runs out. Only for invalid keys. */
+  abstract explain(budget: RemainingSteps): Counterexample;
 
   /** Uses about `stepsMax` steps. @throws ModelError */
   search(stepsMax: number): void {

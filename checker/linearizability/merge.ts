@@ -1,16 +1,24 @@
 /** Combines the results of all keys into one verdict. */
 
+import type { RemainingSteps } from "../base/minimize.js";
 import { formatCount } from "../base/text.js";
 import type { Verdict } from "../verdict.js";
 import type { Counterexample, LinearizabilityDetails } from "./details.js";
-import type { KeyResult } from "./key-check.js";
+import type { KeyCheck, KeyResult } from "./key-check.js";
 
 export const STEPS_MAX = 40_000_000;
 /** Steps per key in the first round. Each round has ten times as many as the previous one. */
 export const ROUND_STEPS = 1000;
 export const EXPLAINED_MAX = 10;
-export const EXPLAIN_STEPS_MAX = 2_000_000;
 const LISTED_MAX = 100;
+
+/**
+ * The one budget for all counterexamples of a history: enough for any short one, and otherwise in proportion to what the
+ * verdict cost, so that a violation is not much slower than a pass.
+ */
+export const createExplainBudget = (checks: readonly KeyCheck[]): RemainingSteps => ({
+  left: checks.reduce((sum, { operations, steps }) => sum + 12 * operations + steps, 2_000_000),
+});
 
 export interface Found {
   readonly model: string;

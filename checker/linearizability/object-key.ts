@@ -1,5 +1,6 @@
 /** Checks one part of any object: by a monitor if there is one for its model, otherwise by search. */
 
+import type { RemainingSteps } from "../base/minimize.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { isText } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
@@ -63,7 +64,7 @@ export class ObjectKey extends KeyCheck {
     };
   }
 
-  explain(stepsMax: number): Counterexample {
+  explain(budget: RemainingSteps): Counterexample {
     const prefix = this.key === null ? "" : `key ${this.key}: `;
     if (this.#contradiction !== null) {
       const { operations, pattern, because } = this.#contradiction;
@@ -71,33 +72,47 @@ export class ObjectKey extends KeyCheck {
       const sorted = [...shown].sort((a, b) => a.invoked - b.invoked);
       return { key: this.key, because: prefix + because, operations: sorted.map(shownOperation), pattern };
     }
-    // A monitor needs one pass for each part that is tried, and usually removes half of the history each time.
-    let left =
-      this.#monitor !== null
-        ? MONITOR_PASSES * this.#kept.length + EXPLAIN_STEPS_MAX
-        : Math.min(stepsMax, EXPLAIN_STEPS_MAX + EXPLAIN_FACTOR * Math.min(this.steps, EASY_STEPS_MAX));
     let proofSteps = this.steps;
+    // Shrinking leaves half of the budget to the search for the causes.
+    const shrinking = { left: budget.left / 2 };
+    const spend = (steps: number): void => {
+      shrinking.left -= steps;
+      budget.left -= steps;
+    };
+    const search = (part: readonly Operation[], until: number, stepsMax: number): boolean => {
+      const portfolio = new Portfolio(this.createInput(part, until));
+      const answer = portfolio.run(Math.min(budget.left / STEP_COST, stepsMax));
+      spend(STEP_COST * (part.length + portfolio.steps));
+      if (answer === "invalid") proofSteps = portfolio.steps;
+      return answer === "invalid";
+    };
     const isIllegal = (part: readonly Operation[], until: number): boolean => {
-      left -= part.length;
-      if (left <= 0) return false;
+      if (shrinking.left <= 0) return false;
+      spend(part.length);
       if (this.#monitor !== null) return this.#monitor(part) === "invalid";
       if (this.#clash !== null) return typeof checkText(part) !== "string";
-      const search = new Portfolio(this.createInput(part, until));
       // Without the removed operations, a search can take much longer. If it exceeds this limit, they are kept.
-      const answer = search.run(Math.min(left, Math.max(TRY_STEPS_MAX, TRY_FACTOR * proofSteps)));
-      left -= search.steps;
-      if (answer === "invalid") proofSteps = search.steps;
-      return answer === "invalid";
+      return search(
+        part,
+        until,
+        Math.min(shrinking.left / STEP_COST, Math.max(TRY_STEPS_MAX, TRY_FACTOR * proofSteps)),
+      );
     };
     const stuck = this.#kept[this.stuckAt];
     const text = this.#isText
-      ? shrinkText(this.#kept, this.#findSuspects(), (part) => isIllegal(part, Number.POSITIVE_INFINITY))
+      ? shrinkText(this.#kept, this.#findSuspects(), {
+          isIllegal: (part) => isIllegal(part, Number.POSITIVE_INFINITY),
+          budget: shrinking,
+        })
       : null;
     const { operations, until } =
       text === null ? this.#illegalBeginning(isIllegal) : { operations: text, until: Number.POSITIVE_INFINITY };
     const shrunk =
       text === null
-        ? shrinkObjectHistory(operations, this.#model, (part) => isIllegal(part, until))
+        ? shrinkObjectHistory(operations, this.#model, {
+            isIllegal: (part) => isIllegal(part, until),
+            budget: shrinking,
+          })
         : { operations, withReads: operations, only: null, isReduced: false };
     return explainObject({
       key: this.key,
@@ -107,7 +122,8 @@ export class ObjectKey extends KeyCheck {
       shrunk,
       until,
       stuck: stuck === undefined || this.#isText ? null : { operation: stuck, state: this.stuckState },
-      isIllegal: (part) => new Portfolio(this.createInput(part)).run(TRY_STEPS_MAX + 50 * part.length) === "invalid",
+      isIllegal: (part) => budget.left > 0 && search(part, Number.POSITIVE_INFINITY, TRY_STEPS_MAX + 50 * part.length),
+      budget,
     });
   }
 
@@ -148,12 +164,8 @@ interface IllegalPart {
   readonly until: number;
 }
 
-/** Limit for explanations. Steps of a model take longer than those of a register. */
-const EXPLAIN_STEPS_MAX = 200_000;
-const MONITOR_PASSES = 50;
-/** Additional steps in proportion to those of the proof, up to a limit. */
-const EXPLAIN_FACTOR = 20;
-const EASY_STEPS_MAX = 25_000;
+/** A step of a model takes about as long as this many steps of a register. */
+const STEP_COST = 4;
 /** Limit for one attempt to remove operations: in steps, and in proportion to the last proof. */
 const TRY_STEPS_MAX = 10_000;
 const TRY_FACTOR = 2;

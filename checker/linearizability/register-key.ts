@@ -2,6 +2,7 @@
  * Checks one register: immediately if its values are distinct or an operation contradicts itself, otherwise by search.
  */
 
+import type { RemainingSteps } from "../base/minimize.js";
 import { RegisterAutomaton } from "./automaton.js";
 import type { Counterexample } from "./details.js";
 import { checkDistinct } from "./distinct.js";
@@ -35,8 +36,8 @@ export class RegisterKey extends KeyCheck {
     return this.#history.from.length;
   }
 
-  explain(stepsMax: number): Counterexample {
-    const shrinker = new Shrinker(this.#history, stepsMax);
+  explain(budget: RemainingSteps): Counterexample {
+    const shrinker = new Shrinker(this.#history, budget);
     const stuckAt = this.#positions[this.stuckAt];
     const smallest = stuckAt === undefined ? shrinker.smallestOf(this.#clash) : shrinker.smallestEndingAt(stuckAt);
     return explainRegister(this.#history, smallest);
