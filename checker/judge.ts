@@ -125,7 +125,9 @@ const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
   consistency: (history, { consistency, claims }, of) => {
     const known = of("linearizable");
     return checkStrongest(history, {
-      ...(claims.includes("consistency") ? {} : { stepsMax: informationalStepsMax(columnsOf(history).count) }),
+      ...(claims.includes("consistency")
+        ? {}
+        : { stepsMax: informationalStepsMax(columnsOf(history).count), isInformational: true }),
       claimed: consistency,
       linearizable: known ?? undefined,
     });

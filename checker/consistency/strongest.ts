@@ -37,6 +37,8 @@ export interface StrongestConsistency {
 export interface StrongestOptions {
   /** Step budget of all checks together. The default takes at most about two seconds. */
   readonly stepsMax?: number;
+  /** Nobody waits for the answer: models are left undecided once the passes over the history exceed the budget. */
+  readonly isInformational?: boolean;
   /** The verdict on linearizability, if already known. */
   readonly linearizable?: Verdict<unknown>;
 }
@@ -49,16 +51,21 @@ const SHARES: { readonly [model in ConsistencyName]?: number } = {
   sequential: 1 / 2,
 };
 const SHARE = 1 / 10;
+/** What the check of one model costs for each operation, before it searches. */
+const PASS_STEPS = 200;
 
 /** The strongest consistency models that a history of registers has, and the weakest that it violates. */
 export const strongestConsistency = (history: History, options: StrongestOptions = {}): StrongestConsistency => {
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const found = new Map<ConsistencyName, ModelFinding>();
   const nothing = nothingToJudge(history);
-  const ask = (model: ConsistencyName): Verdict<unknown> =>
-    model === "linearizable" && options.linearizable !== undefined
-      ? options.linearizable
-      : checkConsistency(history, model, { stepsMax: Math.ceil(stepsMax * (SHARES[model] ?? SHARE)) });
+  let left = options.isInformational === true ? stepsMax : Number.POSITIVE_INFINITY;
+  const ask = (model: ConsistencyName): Undecided => {
+    if (model === "linearizable" && options.linearizable !== undefined) return options.linearizable;
+    if ((left -= PASS_STEPS * columnsOf(history).count) <= 0)
+      return unknown(`Not checked in a history of this length; expect ${model} to decide it.`);
+    return checkConsistency(history, model, { stepsMax: Math.ceil(stepsMax * (SHARES[model] ?? SHARE)) });
+  };
   for (const model of ["linearizable" as const, ...CONSISTENCY_NAMES.toReversed()]) {
     if (found.has(model)) continue;
     const { status, because, witness } = nothing ?? ask(model);
