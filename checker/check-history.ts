@@ -100,10 +100,12 @@ export function checkHistory(
   // Whether a run was tested to its end does not depend on the keys that are checked.
   const evidence: JudgeOptions["knownVerdicts"] =
     record === null ? {} : { completed: checkCompletion(read.history, record) };
-  const judge = (reading: History): Judged => {
+  const judge = (reading: History, onlyClaims = false): Judged => {
     const history = selectOperations(reading, options);
     const verdict = judgeHistory(history, {
       ...options,
+      // Further checkers may use what the informational ones found.
+      ...(onlyClaims && (options.checkers ?? []).length === 0 ? { informational: [], trustClient: true } : {}),
       workload: workload ?? undefined,
       claims,
       availability,
@@ -138,7 +140,8 @@ type Judged = Omit<CheckedHistory, "workload">;
 interface Readings {
   readonly history: History;
   readonly doubts: readonly Doubt[];
-  readonly judge: (history: History) => Judged;
+  /** `onlyClaims`: enough for the status and its reason, which is all that most readings need. */
+  readonly judge: (history: History, onlyClaims?: boolean) => Judged;
 }
 
 /** The events that prove the violation; empty if there is none. */
@@ -151,16 +154,20 @@ function confirmViolation(first: Judged, { history, doubts, judge }: Readings): 
   for (const doubt of doubts) {
     const reading = doubt.lenient?.(current) ?? null;
     if (reading === null) continue;
-    const other = judge(reading.history);
+    const other = judge(reading.history, true);
     if (reading.isRemote === true) {
       if (other.verdict.because !== judged.verdict.because)
         judged = { ...judged, notes: [...judged.notes, reading.because] };
       continue;
     }
-    if (other.verdict.status !== "invalid") return leaveOpen({ ...other, notes: judged.notes }, doubt, reading.because);
+    if (other.verdict.status !== "invalid")
+      return leaveOpen({ ...judge(reading.history), notes: judged.notes }, doubt, reading.because);
     current = reading.history;
     if (other.verdict.because !== judged.verdict.because)
-      judged = { ...other, notes: [...judged.notes, `${reading.because}; the violation above remains in any case`] };
+      judged = {
+        ...judge(current),
+        notes: [...judged.notes, `${reading.because}; the violation above remains in any case`],
+      };
   }
   return judged;
 }
@@ -171,7 +178,7 @@ function confirmValid(first: Judged, { history, doubts, judge }: Readings): Judg
     const reading = doubt.strict?.(current) ?? null;
     if (reading === null) continue;
     current = reading.history;
-    if (judge(current).verdict.status !== "valid") return leaveOpen(first, doubt, reading.because);
+    if (judge(current, true).verdict.status !== "valid") return leaveOpen(first, doubt, reading.because);
   }
   return first;
 }

@@ -193,39 +193,37 @@ function earlyReads(history: History, isValid: (other: History) => boolean): Sus
     return { because, operations: invocationsOf(operations) };
   };
   const hasTransactions = transactionsOf(history) !== null;
-  const all = hasTransactions ? [] : earlyRegisterReads(history, "any");
+  const early = hasTransactions ? [] : earlyRegisterReads(history);
+  const all = early.map(({ row }) => row);
   const [text = "", ...others] = new Set(all.map((row) => canonical(columns.operation(row).result)));
   const isUnset = columns.initial.size === 0 && (history.run?.length ?? 0) === 0;
   if (isUnset && ZEROS.has(text) && others.length === 0)
     return suspect(all, `is that the initial value (--initial ${text === "0" ? text : `'${text}'`})`);
   // One client has one clock. In a history without times, all events have the time 0.
-  const rows = hasTransactions ? earlyTransactions(history) : earlyRegisterReads(history, "other");
+  const rows = hasTransactions
+    ? earlyTransactions(history)
+    : early.flatMap(({ row, writer }) => (columns.process[writer] === columns.process[row] ? [] : row));
   const hasTimes = rows.length > 0 && history.operations.some(({ invokedTime }) => invokedTime !== 0);
   return hasTimes ? suspect(rows, "do the times come from the clocks of several machines") : null;
 }
 
-/** `writers`: the clients whose writes count, seen from the reader. */
-function earlyRegisterReads(history: History, writers: "any" | "other"): readonly number[] {
-  const { count, names, f, key, keys, type, value, result, values, invoked, completed, initial, process } =
-    columnsOf(history);
+function earlyRegisterReads(history: History): readonly { readonly row: number; readonly writer: number }[] {
+  const { count, names, f, key, keys, type, value, result, values, invoked, completed, initial } = columnsOf(history);
   const [read, write, cas] = ["read", "write", "cas"].map((name) => names.indexOf(name));
   /** For each key and value, the first operation that writes it. Operations are in order of invocation. */
-  const begun = new Map<string, number>();
   // Initial values were there before all operations. Operations without a key have the number -1.
-  for (const [i, name] of [null, ...keys].entries())
-    begun.set(`${i - 1} ${values.code(initial.get(name) ?? null)}`, -1);
+  const begun = [null, ...keys].map((name) => new Map([[values.code(initial.get(name) ?? null), -1]]));
   for (let row = 0; row < count; row++) {
     if (f[row] !== write && f[row] !== cas) continue;
     const isPair = f[row] === cas && values.lengthOf(value[row]!) === 2;
-    const written = `${key[row]} ${isPair ? values.member(value[row]!, 1) : value[row]}`;
-    if (!begun.has(written)) begun.set(written, row);
+    const written = isPair ? values.member(value[row]!, 1) : value[row]!;
+    if (!begun[key[row]! + 1]!.has(written)) begun[key[row]! + 1]!.set(written, row);
   }
-  const early: number[] = [];
+  const early: { row: number; writer: number }[] = [];
   for (let row = 0; row < count; row++) {
     if (f[row] !== read || type[row] !== OK) continue;
-    const writer = begun.get(`${key[row]} ${result[row]}`) ?? -1;
-    if (writer !== -1 && invoked[writer]! > completed[row]! && (writers === "any" || process[writer] !== process[row]))
-      early.push(row);
+    const writer = begun[key[row]! + 1]!.get(result[row]!) ?? -1;
+    if (writer !== -1 && invoked[writer]! > completed[row]!) early.push({ row, writer });
   }
   return early;
 }
