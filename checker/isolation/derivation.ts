@@ -6,6 +6,7 @@
  * cycle, the other must hold. If both do, that is the contradiction.
  */
 
+import { addTo } from "../base/lists.js";
 import { type Committed, INITIAL_VERSION, OPEN_END } from "./committed.js";
 import type { Level, Rule, Order } from "./levels.js";
 
@@ -219,7 +220,7 @@ const forbiddenCycle = (all: readonly Dependency[], rule: Rule): Cycle | null =>
     if (partial !== null) return partial;
   }
   const from = new Map<number, Dependency[]>();
-  for (const one of all) from.set(one.from, [...(from.get(one.from) ?? []), one]);
+  for (const one of all) addTo(from, one.from, one);
   let best: Cycle | null = null;
   for (const first of all) {
     const found = shortestFrom(first, from, rule, best === null ? Number.POSITIVE_INFINITY : best.length);
@@ -260,7 +261,7 @@ const shortestFrom = (
     readonly length: number;
   }
   const queue: Step[] = [{ by: first, watch: begun, before: null, length: 1 }];
-  const seen = new Set<string>();
+  const seen = new Set<number>();
   for (const step of queue) {
     if (step.length >= limit) return null;
     if (step.by.to === first.from) {
@@ -270,8 +271,11 @@ const shortestFrom = (
     }
     for (const by of from.get(step.by.to) ?? []) {
       const watch = follow(step.watch, by, rule);
-      const name = `${by.to} ${JSON.stringify(watch)}`;
-      if (watch === null || seen.has(name)) continue;
+      if (watch === null) continue;
+      // Of the last dependency, `follow` only asks whether it is rw or ww.
+      const last = watch.last === "rw" ? 2 : watch.last === "ww" ? 1 : 0;
+      const name = 18 * by.to + 6 * last + 2 * watch.antis + watch.overwrites;
+      if (seen.has(name)) continue;
       seen.add(name);
       queue.push({ by, watch, before: step, length: step.length + 1 });
     }
