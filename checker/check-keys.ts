@@ -8,6 +8,7 @@ import { FALSE } from "./history/values.js";
 import { isGet, isPut, valueOf } from "./model/kv.js";
 import { builtInName, type Model } from "./model/model.js";
 import { casPair } from "./model/register.js";
+import { createScannedKv, isScan } from "./model/scan.js";
 import { isRefused } from "./model/answer.js";
 import type { KeyCheck, KeyResult } from "./linearizability/key-check.js";
 import { createExplainBudget, STEPS_MAX } from "./linearizability/merge.js";
@@ -38,6 +39,9 @@ export function createKeyChecks(model: Model<unknown>, history: History, initial
   const splitObject = () => splitIntoParts(model, effective(history, model));
   if (!isRegisterModel(model)) {
     return splitObject().map(({ key, operations }) => {
+      // The state of the key-value model is JSON.
+      if (name === "kv" && operations.some(isScan))
+        return new ObjectKey(createScannedKv(operations, modelOf as (key: string) => Model), key, operations);
       const own = modelOf(key);
       return (name === "kv" ? checkAsRegister(own, operations) : null) ?? new ObjectKey(own, key, operations);
     });

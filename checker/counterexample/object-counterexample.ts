@@ -4,6 +4,7 @@ import { minimize, type RemainingSteps } from "../base/minimize.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { isText } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
+import { showsPhantom } from "../model/scan.js";
 import { shownOperation } from "./counterexample.js";
 import { describeDeadEnds } from "./dead-ends.js";
 import type { Context, Counterexample } from "../linearizability/details.js";
@@ -49,14 +50,18 @@ export function explainObject(finding: Finding): Counterexample {
   const reason =
     (chosen === null || chosen.at === -1 ? findKnownPattern(model, shown) : null) ??
     (chosen === null ? tooMany(shown) : explainCut(model, chosen));
-  const of = only === null ? "" : `considering only ${only.length === 1 ? "element" : "elements"} ${only.join(", ")}: `;
+  const isScanned = builtInName(model) === "scanned kv";
+  const of =
+    only === null
+      ? ""
+      : `considering only ${isScanned ? "key" : "element"}${only.length === 1 ? "" : "s"} ${only.join(", ")}: `;
   const causes =
     chosen === null || (shown.length === operations.length && chosen.at === -1) ? [] : findCauses(finding, shown);
   return {
     key,
     because: `${prefix}${of}${reason.because}`,
     operations: inOrder([...causes, ...shown]).map(shownOperation),
-    pattern: reason.pattern,
+    pattern: isScanned && showsPhantom(operations) ? "phantom" : reason.pattern,
     ...(chosen === null || chosen.until === Number.POSITIVE_INFINITY ? {} : { until: chosen.until }),
     ...(chosen === null || chosen.at === -1 ? {} : { context: contextOf(model, chosen) }),
     ...(causes.length === 0 ? {} : { causes: causes.map((op) => op.invoked) }),

@@ -17,6 +17,7 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
   if (table.keys.names.length > 0 || table.transaction.length > 0) return;
   const takesPair = names.names.map((name) => signatureOf(name)?.argument === "pair");
   const isRead = names.names.map(returnsValue);
+  const takesRange = names.names.map((name) => signatureOf(name)?.argument === "range");
   const isTuple = (code: number, row: number): boolean => {
     const length = values.lengthOf(code);
     if (length < 2 || values.member(code, 0) === NULL) return false;
@@ -26,7 +27,9 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
   };
   // A cas from one list to another looks like one with a list as its key.
   const shown = value.subarray(0, count).findIndex((code, row) => {
-    if (!isTuple(code, row)) return false;
+    if (takesRange[f[row]!] === true || !isTuple(code, row)) return false;
+    // Scans need keys.
+    if (takesRange.includes(true)) return true;
     return takesPair[f[row]!] === true
       ? values.lengthOf(values.member(code, 0)) === -1
       : isRead[f[row]!]! && values.member(code, 1) === NULL;
@@ -34,6 +37,7 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
   if (shown === -1) return;
   const lineOf = (row: number): number => lines.buffer[invoked[row]!] ?? 0;
   for (let row = 0; row < count; row++) {
+    if (takesRange[f[row]!] === true) continue;
     const [argument, answer] = [value[row]!, result[row]!];
     // Some clients choose the key of a read when they execute it.
     const tuple = argument === NULL && isRead[f[row]!] === true ? answer : argument;

@@ -56,10 +56,13 @@ function problemOf(history: History, model: Model<unknown>): string | null {
     if (cas !== -1) while (row < count && (fs[row] !== cas || values.lengthOf(value[row]!) === 2)) row++;
     if (cas === -1 || row === count) return null;
   }
+  const hasScans = builtInName(model) === "kv" && names.includes("scan");
   for (const op of history.operations) {
     if ((op.type === "fail" && !answeredFalse(op)) || !isOfObject(op, model)) continue;
     if (model.operations !== null && !declares(model, op.f))
       return `the model ${model.name} does not support ${op.f} (#${op.invoked})`;
+    if (hasScans && op.f !== "scan" && (op.key === null || op.f.startsWith("versioned-")))
+      return `scans cannot be checked together with ${op.key === null ? "operations without a key" : "versions"} (#${op.invoked})`;
     const problem = model.problem(op);
     if (problem !== null) return problem;
   }

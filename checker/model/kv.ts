@@ -7,6 +7,7 @@
  * - `cas` with [from, to]: the result false says that the key did not hold `from`.
  * - `versioned-put` with [version, value]: like cas, on the version. `versioned-get` returns [value, version]. A missing
  *   key has version 0, and every change adds 1, as in etcd.
+ * - `scan` with [from, to] reads several keys: see `scan.ts`.
  */
 
 import { isArray } from "../base/json.js";
@@ -16,6 +17,8 @@ import type { Json } from "../history/event.js";
 import { copyOperation, endOf, type Operation } from "../history/operation.js";
 import { isRefused, isSameValue, operationIdentity } from "./answer.js";
 import { INCONSISTENT, type Model, type OperationEffect } from "./model.js";
+import { findPredicateProblem } from "./predicate.js";
+import { isScan, partitionByScans } from "./scan.js";
 import { casPair } from "./register.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
 
@@ -106,9 +109,13 @@ function step(state: Json, op: Operation): Json | typeof INCONSISTENT {
 }
 
 const effect = (op: Operation): OperationEffect =>
-  isGet(op) || op.f === "versioned-get" || isRefused(op) ? "read" : isPut(op) ? "blind" : "update";
+  isGet(op) || op.f === "versioned-get" || isScan(op) || isRefused(op) ? "read" : isPut(op) ? "blind" : "update";
 
 function problem(op: Operation): string | null {
+  if (isScan(op)) {
+    const found = findPredicateProblem(op.f, op.value, op.type === "ok" ? op.result : null);
+    return found && `scan at ${op.invoked}: ${found}`;
+  }
   if (op.f === "cas" && casPair(op) === null) {
     return `cas at ${op.invoked} has the argument ${canonical(op.value)}, expected a pair [from, to]`;
   }
@@ -131,6 +138,7 @@ export const createKv = (initial: Json): Model => ({
   effect,
   identity: operationIdentity,
   problem,
+  partition: partitionByScans,
   prepare: (operations) =>
     operations.some(({ f }) => f.startsWith("versioned-"))
       ? { model: createVersionedKv(initial), operations: withNumbersAsText(initial, operations) }

@@ -5,8 +5,8 @@
 
 /** What an operation takes, what it answers, and whether it can change the object. */
 export interface Signature {
-  /** `value`: what it stores. `pair`: what it expects and what it stores. `other`: anything else, such as an amount. */
-  readonly argument: "none" | "value" | "pair" | "other";
+  /** `value`: what it stores. `pair`: what it expects and what it stores. `range`: of keys. */
+  readonly argument: "none" | "value" | "pair" | "range" | "other";
   /**
    * - `none`: only that it succeeded.
    * - `value`: what the object holds; null if there is nothing.
@@ -46,6 +46,7 @@ export const MODEL_OPERATIONS = {
     cas: SWAP,
     "versioned-put": SWAP,
     "versioned-get": READ,
+    scan: { argument: "range", answer: "other", writes: false },
   },
   "multi-register": { txn: UPDATE },
   lock: { acquire: TRY, release: TRY },
