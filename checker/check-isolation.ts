@@ -15,15 +15,25 @@ import {
   type TransactionWorkload,
   type TxnHistory,
 } from "./history/transaction-columns.js";
-import { type Committed, restrict } from "./isolation/committed.js";
+import { type Committed, restrict, withoutMissedRows } from "./isolation/committed.js";
 import { decide, decideAll, type Decision } from "./isolation/decide.js";
 import { derive } from "./isolation/derivation.js";
 import { type Certificate, emptyDetails, type IsolationDetails, type LostAppends } from "./isolation/details.js";
 import { txnsOf } from "./isolation/finding.js";
 import { countLostAppends } from "./isolation/lost-appends.js";
-import { implies, type Level, LEVELS, levelNamed, levelProblems, strongestOf, weakestOf } from "./isolation/levels.js";
+import {
+  implies,
+  type Level,
+  LEVELS,
+  levelNamed,
+  levelProblems,
+  REPEATABLE_READ,
+  strongestOf,
+  weakestOf,
+} from "./isolation/levels.js";
 import { minimalTransactions } from "./isolation/minimal.js";
 import { observe, type Observed } from "./isolation/observed.js";
+import { withMissedRows } from "./isolation/predicates.js";
 import { separateWrites } from "./isolation/repeats.js";
 import { replay } from "./isolation/replay.js";
 import type { Verdict } from "./verdict.js";
@@ -62,14 +72,18 @@ export const checkIsolation = (history: TxnHistory, options: IsolationOptions): 
   // A claim of real time becomes one of program order if only that is known.
   const levels = levelsShownBy(history);
   const claimed = [
-    ...new Set(consistency.flatMap(levelOf).map((claim) => levels.findLast((level) => implies(claim, level))!)),
+    ...new Set(
+      consistency
+        .flatMap((name) => levelOf(name, history.predicates.size > 0))
+        .map((claim) => levels.findLast((level) => implies(claim, level))!),
+    ),
   ];
   const empty = emptyDetails(history, claimed.map(({ name }) => name).sort());
   const unknown = (because: string, details: IsolationDetails): Verdict<IsolationDetails> => {
     return { status: "unknown", checker: "isolation", because, witness: [], details };
   };
   if (history.problemCount > 0) return unknown(describeProblems(history), empty);
-  const separated = separateWrites(history);
+  const separated = separateWrites(withMissedRows(history));
   const observed = observe(separated);
   const counted =
     workload === "list-append"
@@ -80,13 +94,19 @@ export const checkIsolation = (history: TxnHistory, options: IsolationOptions): 
 };
 
 /** Without invocations and times, the order of a file says nothing about real time: it may list session after session. */
-const levelsShownBy = ({ txns, txnInvoked, txnCompletedTime }: TxnHistory): readonly Level[] =>
-  txns > 0 && txnInvoked.every((event, txn) => event === NOT_INVOKED && txnCompletedTime[txn] === txnCompletedTime[0])
-    ? LEVELS.filter(({ order }) => order !== "realtime")
-    : LEVELS;
+const levelsShownBy = ({ txns, txnInvoked, txnCompletedTime, predicates }: TxnHistory): readonly Level[] => {
+  const isUntimed =
+    txns > 0 &&
+    txnInvoked.every((event, txn) => event === NOT_INVOKED && txnCompletedTime[txn] === txnCompletedTime[0]);
+  return listLevels(predicates.size > 0).filter(({ order }) => !isUntimed || order !== "realtime");
+};
 
-const levelOf = (name: string): readonly Level[] => {
-  const named = levelNamed(name);
+/** The weakest first. */
+const listLevels = (hasPredicates: boolean): readonly Level[] =>
+  LEVELS.flatMap((level) => (hasPredicates && level.name === "serializable" ? [REPEATABLE_READ, level] : level));
+
+const levelOf = (name: string, hasPredicates = false): readonly Level[] => {
+  const named = levelNamed(name, hasPredicates);
   return named.kind === "level" ? [named.level] : [];
 };
 
@@ -101,6 +121,7 @@ const FORBIDDEN_FROM: { readonly [type: string]: string } = {
   G1a: "read-committed",
   G1b: "read-committed",
   "garbage-read": "read-committed",
+  "wrong-row": "read-committed",
   "future-read": "read-committed",
   "incompatible-order": "read-committed",
   "duplicate-elements": "read-committed",
@@ -237,7 +258,7 @@ const findContradictions = (
     const isCheap = whole.alternatives === null || txns.length <= WRITERS_MAX;
     const part = restrict(whole, isCheap ? minimalTransactions(whole, txns, (some) => violates(some, level)) : txns);
     if (!isCheap) return void found.push({ part, level });
-    const weaker = LEVELS.find((one) => implies(level, one) && violates(part, one));
+    const weaker = listLevels(whole.readStep !== null).find((one) => implies(level, one) && violates(part, one));
     if (weaker === undefined && whole.alternatives === null)
       throw new Error(`${level.name} was refuted without a proof`);
     found.push({ part, level: weaker ?? level });
@@ -273,7 +294,8 @@ const WRITERS_MAX = 40;
 const LOOKED_AT_MAX = 100_000;
 const MORE_STEPS_MAX = 1e7;
 
-const describeContradiction = (history: TxnHistory, part: Committed, level: Level): Candidate => {
+const describeContradiction = (history: TxnHistory, whole: Committed, level: Level): Candidate => {
+  const part = level === REPEATABLE_READ ? withoutMissedRows(whole) : whole;
   // Of several choices of writers, the likeliest is explained.
   const likeliest = { ...part, alternatives: null };
   const violates = (some: Committed): boolean => decide(some, level, MORE_STEPS_MAX).kind === "violated";

@@ -1,6 +1,7 @@
 /** Formats an anomaly for terminals: its cycle, its transactions, and its edges with their reasons. */
 
 import type { ExplainedAnomaly, ShownEdge, ShownTransaction } from "../isolation/details.js";
+import { isPredicateStep } from "../model/signatures.js";
 import { formatKey, formatElement } from "./transaction-names.js";
 
 /** `width`: maximum number of columns. */
@@ -48,7 +49,7 @@ const describeTransaction = (txn: ShownTransaction): string => {
 };
 
 const formatMicroOp = ([f, key, value]: ShownTransaction["value"][number]): string =>
-  `${f} ${formatKey(key)} ${value === null ? "nil" : formatElement(value)}`;
+  `${f} ${isPredicateStep(f) ? formatElement(key) : formatKey(key)} ${value === null ? "nil" : formatElement(value)}`;
 
 /** "T1 ─rw→ T2 ─wr→ T1", wrapped to the width. An edge that does not continue the previous one starts a new line. */
 const ring = ({ edges }: ExplainedAnomaly, width: number): readonly string[] => {

@@ -3,10 +3,10 @@
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import type { ExplainedAnomaly } from "../isolation/details.js";
-import { mopValue, type TxnHistory } from "../history/transaction-columns.js";
+import { MISSED, mopValue, type TxnHistory } from "../history/transaction-columns.js";
 import { type Finding, INITIAL, txnsOf } from "../isolation/finding.js";
 import type { Writers } from "../isolation/writers.js";
-import { TransactionNames, formatKey, formatElement } from "./transaction-names.js";
+import { TransactionNames, formatKey, formatElement, formatPredicate } from "./transaction-names.js";
 import { AnomalyEdges } from "./evidence.js";
 
 export const explainAnomaly = (
@@ -81,6 +81,8 @@ class Sentences {
   }
 
   #read(txn: number, mop: number): string {
+    if (this.#history.mopLength[mop] === MISSED)
+      return `${this.#cast.name(txn)}'s ${formatPredicate(this.#history, txn, mop)} did not return ${this.#keyOf(mop)}`;
     return `${this.#cast.name(txn)} read ${this.#keyOf(mop)} = ${formatElement(mopValue(this.#history, mop)[2])}`;
   }
 
@@ -91,6 +93,12 @@ class Sentences {
   }
 
   #oddElement(type: string, { txn, mop, element }: Case<"odd-element">): string {
+    if (type === "wrong-row") {
+      const read = `${this.#cast.name(txn)}'s ${formatPredicate(this.#history, txn, mop)}`;
+      return this.#history.mopLength[mop] === MISSED
+        ? `${read} did not return ${this.#keyOf(mop)}, although every version that it can have seen matches`
+        : `${read} returned ${this.#keyOf(mop)} = ${formatElement(mopValue(this.#history, mop)[2])}, which does not match or is there twice`;
+    }
     const what = this.#read(txn, mop);
     const which = this.#element(element);
     if (type === "garbage-read") return `${what}, but no transaction ever wrote ${which} to it`;

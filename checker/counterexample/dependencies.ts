@@ -2,11 +2,20 @@
 
 import { classify, CYCLE_KINDS, PROCESS, REALTIME, RW, type Step, WR, WW } from "../graph/cycle.js";
 import type { Json } from "../history/event.js";
-import { listRead, mopValue, NOT_INVOKED, OK, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
-import { type Committed, OPEN_END } from "../isolation/committed.js";
+import {
+  findStep,
+  listRead,
+  mopValue,
+  NOT_INVOKED,
+  OK,
+  READ,
+  type TxnHistory,
+  WRITE,
+} from "../history/transaction-columns.js";
+import { type Committed, isMissedRow, OPEN_END } from "../isolation/committed.js";
 import { type Cycle, type Dependency, type Derivation, restsOn } from "../isolation/derivation.js";
 import type { ExplainedAnomaly, ShownEdge } from "../isolation/details.js";
-import { formatElement, formatKey, TransactionNames } from "./transaction-names.js";
+import { formatElement, formatKey, formatPredicate, TransactionNames } from "./transaction-names.js";
 
 interface Contradiction {
   /** All transactions of the proof, as numbered in the history. */
@@ -85,7 +94,10 @@ const explainDerivation = (
   const shown = cut.map((cycle) => cycle.map((one) => text.edge(one)));
   // The cycles that rule out other orders of versions are a part of the proof.
   const excluded = derivation.forced.map(({ because }) => because).filter(({ length }) => length > 1);
-  const type = commonType([...cycles, ...excluded].map(typeOf));
+  const proof = [...cycles, ...excluded];
+  // Adya's names with "item" are those of cycles in which nobody missed a row of a predicate.
+  const hasPhantom = proof.flat().some(({ kind, read }) => kind === "rw" && isMissedRow(committed, read));
+  const type = commonType(proof.map(typeOf)).replace("-item", hasPhantom ? "" : "-item");
   const because = either === null ? describeCycle(shown[0]!, cycles[0]!.length) : text.either(either, shown);
   return { type, because, edges: shown.flat() };
 };
@@ -139,11 +151,11 @@ class DependencyText {
       return { from, to, kind, because: this.#sentence(one), ...none };
     }
     const [value, nextValue] = [this.#value(one.version), this.#value(one.next)];
-    const place = (txn: number, mop: number): number => mop - this.#history.mopStart[this.#committed.id[txn]!]!;
+    const place = (txn: number, mop: number): number => findStep(this.#history, this.#committed.id[txn]!, mop);
     return {
       from,
       to,
-      kind,
+      kind: kind !== "ww" && isMissedRow(this.#committed, one.read) ? `${kind}p` : kind,
       because: this.#sentence(one) + this.#reason(one),
       key: this.#history.keyName(this.#committed.keyId[one.key]!),
       value,
@@ -165,6 +177,17 @@ class DependencyText {
     const key = this.#key(one.key);
     const [value, next] = [formatElement(this.#value(one.version)), formatElement(this.#value(one.next))];
     if (this.#committed.cumulative) return this.#listSentence(one, { a, b, key, value, next });
+    if (isMissedRow(this.#committed, one.read)) {
+      const predicate = formatPredicate(
+        this.#history,
+        this.#committed.id[one.kind === "rw" ? one.from : one.to]!,
+        this.#readOf(one),
+      );
+      const change = (to: string): string => (to === "null" ? `deleted ${key}` : `wrote ${key} = ${to}`);
+      return one.kind === "rw"
+        ? `${a}'s ${predicate} did not return ${key}, so it ran before ${b} ${change(next)}`
+        : `${b}'s ${predicate} did not return ${key}, so it ran after ${a} ${change(value)}`;
+    }
     if (one.kind === "wr") return `${a} wrote ${key} = ${value}, which ${b} read`;
     if (one.kind === "ww") return `${a} wrote ${key} = ${value}, which ${b} overwrote with ${next}`;
     const seen = one.version < 0 ? `the initial state of ${key}` : `${key} = ${value}`;
@@ -251,7 +274,9 @@ class DependencyText {
   }
 
   /** The read that the dependency speaks about: one that has its version, and of lists not the next one. */
-  #readOf({ kind, from, to, key, version, next }: Dependency): number {
+  #readOf({ kind, from, to, key, version, next, read }: Dependency): number {
+    const step = this.#committed.readStep?.[read];
+    if (step !== undefined) return this.#mops(kind === "rw" ? from : to, key, READ).find((mop) => mop >= step >> 1)!;
     const reads = this.#mops(kind === "rw" ? from : to, key, READ);
     const element = (one: number): number => (one < 0 ? -1 : this.#history.mopTarget[this.#writeOf(one)]!);
     const [wanted, missing] = [element(version), kind === "rw" ? element(next) : -1];

@@ -2,7 +2,7 @@
 
 import type { Json } from "../history/event.js";
 import type { ShownEdge } from "../isolation/details.js";
-import { FAIL, mopValue, NOTHING, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
+import { findStep, FAIL, mopValue, NOTHING, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
 import type { Finding } from "../isolation/finding.js";
 import type { Writers } from "../isolation/writers.js";
 import { lastRead } from "../isolation/version-lists.js";
@@ -180,7 +180,7 @@ export class AnomalyEdges {
   }
 
   #edge(from: Origin, to: Origin, kind: ShownEdge["kind"], because: string, value: Json): ShownEdge {
-    const place = ({ txn, mop }: Origin): number | null => (mop < 0 ? null : mop - this.#history.mopStart[txn]!);
+    const place = ({ txn, mop }: Origin): number | null => (mop < 0 ? null : findStep(this.#history, txn, mop));
     return {
       from: this.#cast.name(from.txn),
       to: this.#cast.name(to.txn),

@@ -14,6 +14,7 @@ const TYPE_ORDER = [
   "G1a",
   "G1b",
   "garbage-read",
+  "wrong-row",
   "duplicate-elements",
   "incompatible-order",
   "internal",

@@ -2,7 +2,7 @@
 
 import type { Json } from "../history/event.js";
 import type { ShownTransaction } from "../isolation/details.js";
-import { NEVER, NOT_INVOKED, TYPE_NAMES, txnValue, type TxnHistory } from "../history/transaction-columns.js";
+import { findStep, NEVER, NOT_INVOKED, TYPE_NAMES, txnValue, type TxnHistory } from "../history/transaction-columns.js";
 import { isArray } from "../base/json.js";
 import { formatList } from "../base/text.js";
 
@@ -50,6 +50,12 @@ const show = (history: TxnHistory, txn: number, name: string): ShownTransaction 
 };
 
 const time = (value: number | undefined): number | null => (value === undefined || Number.isNaN(value) ? null : value);
+
+/** `scan ["a", "d"]`: the read by predicate that a row belongs to. */
+export function formatPredicate(history: TxnHistory, txn: number, row: number): string {
+  const [name, argument] = txnValue(history, txn)[findStep(history, txn, row)]!;
+  return `${name} ${formatElement(argument)}`;
+}
 
 const SHOWN_MAX = 12;
 

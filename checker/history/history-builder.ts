@@ -268,8 +268,12 @@ export class HistoryBuilder {
     for (let row = 0; row < count; row++) {
       if (row < transaction.length && transaction.buffer[row] !== -1) continue;
       const name = names.names[f[row]!]!;
-      // Operations on keys may contradict the transactions. An empty list may be a transaction.
-      if (Object.hasOwn(MODEL_OPERATIONS.kv, name) && type[row] !== FAIL && this.#values.lengthOf(value[row]!) !== 0) {
+      // Operations on keys may contradict the transactions, and any other may add rows. An empty list may be a transaction.
+      if (
+        (Object.hasOwn(MODEL_OPERATIONS.kv, name) || this.#transactions.hasPredicates) &&
+        type[row] !== FAIL &&
+        this.#values.lengthOf(value[row]!) !== 0
+      ) {
         this.problems.add(
           lines.buffer[invoked[row]!]!,
           `${name} is no transaction, but others are: check them in separate files`,

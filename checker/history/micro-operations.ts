@@ -1,7 +1,7 @@
 /**
  * Reads transactions such as `[["append", "x", 1], ["r", "y", [2, 3]]]` directly into the transaction columns.
  *
- * A value is a transaction if it is a list of lists that begin with r, w or append, whatever the operation is called.
+ * A value is a transaction if it is a list of lists that begin with the name of a step, whatever the operation is called.
  */
 
 import type { Json } from "./event.js";
@@ -11,6 +11,8 @@ import { CLOSE_LIST, COLON, COMMA, Incomplete, Malformed, OPEN_LIST, QUOTE, Scan
 import type { TransactionBuilder } from "./transaction-builder.js";
 import type { TransactionWorkload } from "./transaction-columns.js";
 import { ADD, APPEND, FAIL_WORD, INVOKE, NULL, R, TXN, W } from "./values.js";
+import { findPredicateProblem, parsePredicate, parseRows } from "../model/predicate.js";
+import { ISOLATION_STEPS, isPredicateStep } from "../model/signatures.js";
 import { isArray } from "../base/json.js";
 
 const OPEN_ROUND = 0x28;
@@ -34,6 +36,12 @@ export class MicroOperations {
     this.#scanner = new Scanner(builder.values);
   }
 
+  #isStep(name: number): boolean {
+    if (name === R || name === W || name === APPEND) return true;
+    const { values } = this.#builder;
+    return values.isScalar(name) && ISOLATION_STEPS.includes(values.text(name));
+  }
+
   /** Whether a transaction begins at the scanner's position. Does not move the scanner. */
   begins(scanner: Scanner): boolean {
     const { at } = scanner;
@@ -48,7 +56,7 @@ export class MicroOperations {
       if (first === QUOTE || first === COLON) name = scanner.code();
     }
     scanner.at = at;
-    return name === R || name === W || name === APPEND;
+    return this.#isStep(name);
   }
 
   /**
@@ -102,7 +110,7 @@ export class MicroOperations {
     const { values } = this.#builder;
     const first = values.lengthOf(value) > 0 ? values.member(value, 0) : NULL;
     const name = values.lengthOf(first) > 0 ? values.member(first, 0) : NULL;
-    if (name === R || name === W || name === APPEND) {
+    if (this.#isStep(name)) {
       const scanner = this.#scanner;
       record.isTransaction = scanner.within(JSON.stringify(values.value(value)), () => this.read(scanner, type));
     } else if (f === TXN && values.lengthOf(value) === 0) {
@@ -122,8 +130,17 @@ export class MicroOperations {
     const name = scanner.code();
     if (name === ADD) return false;
     if (!scanner.hasMore(close)) scanner.fail("a micro-operation has no key");
-    const key = builder.key(scanner.code());
+    const subject = scanner.code();
     const hasValue = scanner.hasMore(close);
+    if (name === R || name === W || name === APPEND)
+      this.#access(scanner, name, builder.key(subject), hasValue, withReads);
+    else this.#otherStep(name, subject, hasValue ? scanner.code() : NULL, withReads);
+    if (hasValue && scanner.hasMore(close)) scanner.fail("a micro-operation has more than three members");
+    return true;
+  }
+
+  #access(scanner: Scanner, name: number, key: number, hasValue: boolean, withReads: boolean): void {
+    const builder = this.#builder;
     if (name === R) {
       if (!hasValue) builder.readNothing(key);
       else if (withReads) this.#readValue(scanner, key);
@@ -131,16 +148,34 @@ export class MicroOperations {
         scanner.code();
         builder.readNothing(key);
       }
-    } else if (name === W || name === APPEND) {
+    } else {
       if (!hasValue) scanner.fail("a write has no value");
       this.#expect(name === W ? "rw-register" : "list-append");
       builder.write(key, scanner.code());
-    } else {
-      this.problem ??= `unknown micro-operation ${JSON.stringify(builder.values.value(name))} (expected r, w or append)`;
-      if (hasValue) scanner.code();
     }
-    if (hasValue && scanner.hasMore(close)) scanner.fail("a micro-operation has more than three members");
-    return true;
+  }
+
+  /** An insert is a write, and a delete is a write of null. `subject`: the key, or the argument of a predicate. */
+  #otherStep(code: number, subject: number, value: number, withReads: boolean): void {
+    const builder = this.#builder;
+    const { values } = builder;
+    const name = values.text(code);
+    if (!this.#isStep(code)) {
+      this.problem ??= `unknown micro-operation ${JSON.stringify(name)} (expected ${ISOLATION_STEPS.join(", ")})`;
+      return;
+    }
+    this.#expect("rw-register");
+    if (!isPredicateStep(name)) {
+      if (name === "delete" && value !== NULL)
+        this.problem ??= `a delete has the value ${values.text(value)} (expected none)`;
+      builder.write(builder.key(subject), value);
+      return;
+    }
+    const [argument, answer] = [values.value(subject), withReads ? values.value(value) : null];
+    const problem = findPredicateProblem(name, argument, answer);
+    this.problem ??= problem;
+    if (problem === null)
+      builder.readRows(values.ofList([code, subject], 0, 2), parsePredicate(name, argument)!, parseRows(answer)!);
   }
 
   #readValue(scanner: Scanner, key: number): void {

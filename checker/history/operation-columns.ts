@@ -5,6 +5,7 @@
  * Fast checkers read the columns. For others, `operations` provides objects.
  */
 
+import { isReadStep } from "../model/signatures.js";
 import type { Json } from "./event.js";
 import { Ints, widened } from "./growable.js";
 import { findLargest, groupRows } from "./int-columns.js";
@@ -165,7 +166,7 @@ class StoredOperation implements Operation {
   get value(): Json {
     const transaction = this.#transaction();
     if (transaction === null) return this.#columns.values.value(this.#columns.value[this.#row]!);
-    return transaction.map(([name, key, value]) => [name, key, name === "r" ? null : value]);
+    return transaction.map(([name, key, value]) => [name, key, isReadStep(name) ? null : value]);
   }
 
   get result(): Json {

@@ -5,6 +5,7 @@
  * Callers describe the micro-operations of an event with `write` and `read...`, and then call `add` or `complete`.
  */
 
+import type { Predicate, Row } from "../model/predicate.js";
 import type { Json } from "./event.js";
 import { CodeNumbers, Elements } from "./elements.js";
 import { Ints, widened } from "./growable.js";
@@ -34,6 +35,7 @@ export class TransactionBuilder {
   readonly #keys = new CodeNumbers();
   readonly #elements = new Elements();
   readonly #lists = new Lists(this.#elements);
+  readonly #predicates = new Map<number, Predicate>();
   readonly #problems: Problem[] = [];
   #problemCount = 0;
 
@@ -59,6 +61,10 @@ export class TransactionBuilder {
 
   get count(): number {
     return this.#start.length;
+  }
+
+  get hasPredicates(): boolean {
+    return this.#predicates.size > 0;
   }
 
   /** Multiplies the capacity by `times`. */
@@ -111,6 +117,13 @@ export class TransactionBuilder {
     this.#describe(READ, key, list, count);
   }
 
+  /** `code`: of the pair [name, argument]. */
+  readRows(code: number, predicate: Predicate, rows: readonly Row[]): void {
+    this.#predicates.set(this.key(code), predicate);
+    this.#describe(READ, this.key(code), NOTHING, rows.length);
+    for (const [key, value] of rows) this.readRegister(this.key(this.values.code(key)), this.values.code(value));
+  }
+
   #describe(kind: number, key: number, target: number, length: number): void {
     if (this.#end === this.#kinds.length) this.#grow(2 * this.#end);
     const at = this.#end++;
@@ -145,20 +158,23 @@ export class TransactionBuilder {
     const end = this.#end;
     const offset = this.#start.buffer[txn]! - start;
     const length = this.#length.buffer[txn]!;
-    if (length !== 0 && length !== end - start) return false;
-    let isSame = length !== 0;
-    for (let at = start; at < start + length; at++) {
-      if (this.#kinds[at] !== this.#kinds[offset + at] || this.#keyOf[at] !== this.#keyOf[offset + at]) return false;
-      if (this.#kinds[at] === READ || this.#targets[at] === this.#targets[offset + at]) continue;
-      if (this.#elements.codes.buffer[this.#targets[offset + at]!] !== NULL) return false;
-      isSame = false;
+    let isSame = length === end - start;
+    let at = start;
+    for (let asked = offset + start; asked < offset + start + length; asked++, at++) {
+      if (at >= end || this.#kinds[at] !== this.#kinds[asked] || this.#keyOf[at] !== this.#keyOf[asked]) return false;
+      if (this.#predicates.size > 0 && this.#predicates.has(this.#keyOf[at]!)) at += this.#lengths[at]!;
+      else if (this.#kinds[at] !== READ && this.#targets[at] !== this.#targets[asked]) {
+        if (this.#elements.codes.buffer[this.#targets[asked]!] !== NULL) return false;
+        isSame = false;
+      }
     }
+    if (length > 0 && at < end) return false;
     if (!isSame) {
       this.#forget(txn);
       this.#keep(txn, line);
       return true;
     }
-    for (let at = start; at < end; at++) {
+    for (at = start; at < end; at++) {
       this.#targets[offset + at] = this.#targets[at]!;
       this.#lengths[offset + at] = this.#lengths[at]!;
     }
@@ -175,7 +191,7 @@ export class TransactionBuilder {
     this.#begin = this.#end;
   }
 
-  /** The completion has the values that the invocation left out, so the invocation's writes are removed. */
+  /** The completion replaces the invocation, whose writes are removed. */
   #forget(txn: number): void {
     const start = this.#start.buffer[txn]!;
     for (let at = start; at < start + this.#length.buffer[txn]!; at++) {
@@ -228,6 +244,7 @@ export class TransactionBuilder {
       workload: this.workload ?? "rw-register",
       problems: this.#problems,
       problemCount: this.#problemCount,
+      predicates: this.#predicates,
       hasRepeats: this.#repeats.size > 0,
       txns: this.count,
       txnProcess: process,

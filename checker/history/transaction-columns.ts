@@ -8,6 +8,7 @@
  */
 
 import { isArray } from "../base/json.js";
+import { nameKey, type Predicate } from "../model/predicate.js";
 import { isReadStep } from "../model/signatures.js";
 import { canonical } from "./canonical.js";
 import type { Json } from "./event.js";
@@ -27,6 +28,9 @@ export const WRITE = 1;
 /** In `mopTarget` of a read: it returned null. In a list-append history, also for an empty list. */
 export const NOTHING = -1;
 export const EMPTY_LIST = -2;
+
+/** In `mopLength`: the read stands for a row that a predicate did not return (`../isolation/predicates.ts`). */
+export const MISSED = -1;
 
 /** In `txnInvoked`: the invocation is missing. The transaction may have begun at any earlier time. */
 export const NOT_INVOKED = -1;
@@ -75,8 +79,14 @@ export interface TxnHistory {
    * or EMPTY_LIST.
    */
   readonly mopTarget: Int32Array;
-  /** For reads of lists: the number of elements that the read returned. */
+  /** For reads of lists: the number of elements that the read returned. For a predicate: the number of its rows. */
   readonly mopLength: Int32Array;
+
+  /**
+   * A read by predicate is a read of a key of its own, [name, argument], which nobody writes. The reads of its rows follow
+   * it. These are the predicates by those keys.
+   */
+  readonly predicates: ReadonlyMap<number, Predicate>;
 
   readonly keys: number;
   keyName(key: number): Json;
@@ -115,13 +125,33 @@ export const eventsOf = (history: TxnHistory, txns: readonly number[]): readonly
 };
 
 /** Formats a transaction like Jepsen: [["append", "x", 1], ["r", "y", [2, 3]]]. */
-export const txnValue = (history: TxnHistory, txn: number): readonly (readonly [string, Json, Json])[] => {
-  const start = history.mopStart[txn]!;
-  return Array.from({ length: history.mopCount[txn]! }, (_, i) => mopValue(history, start + i));
-};
+export const txnValue = (history: TxnHistory, txn: number): readonly (readonly [string, Json, Json])[] =>
+  listSteps(history, txn).map((mop) => mopValue(history, mop));
+
+/** The micro-operations of a transaction, without the reads of the rows of its predicates. */
+function listSteps({ mopStart, mopCount, mopKey, mopLength, predicates }: TxnHistory, txn: number): number[] {
+  const steps: number[] = [];
+  for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
+    steps.push(mop);
+    if (predicates.has(mopKey[mop]!)) mop += mopLength[mop]!;
+  }
+  return steps;
+}
+
+/** The position in `txnValue` of the step that a micro-operation belongs to. */
+export const findStep = (history: TxnHistory, txn: number, mop: number): number =>
+  listSteps(history, txn).findLastIndex((step) => step <= mop);
 
 export const mopValue = (history: TxnHistory, mop: number): readonly [string, Json, Json] => {
   const key = history.keyName(history.mopKey[mop]!);
+  if (history.predicates.has(history.mopKey[mop]!) && isArray(key)) {
+    const rows = Array.from({ length: history.mopLength[mop]! }, (_, i) => mop + 1 + i)
+      .filter((row) => history.mopLength[row] !== MISSED)
+      .map((row) => mopValue(history, row))
+      .map(([, name, value]): [string, Json] => [nameKey(name), value]);
+    // A map would hide that a row was returned twice.
+    return [nameKey(key[0]!), key[1]!, new Map(rows).size < rows.length ? rows : Object.fromEntries(rows)];
+  }
   const target = history.mopTarget[mop] ?? NOTHING;
   const list = history.workload === "list-append";
   if (history.mopKind[mop] === WRITE) return [list ? "append" : "w", key, history.elementValue(target)];

@@ -8,6 +8,7 @@ import { TransactionBuilder } from "./transaction-builder.js";
 import { describeOtherSteps, repeatsSteps, type TxnHistory, type TransactionWorkload } from "./transaction-columns.js";
 import { Values } from "./values.js";
 import { isArray } from "../base/json.js";
+import { ISOLATION_STEPS } from "../model/signatures.js";
 import { memoize } from "../base/memoize.js";
 
 /** The transactions of a history, as read or found among its operations; null if there are none. */
@@ -31,7 +32,7 @@ function workloadOf(operations: readonly Operation[]): TransactionWorkload | nul
     if (f !== "txn" || !isArray(value)) continue;
     for (const mop of value) names.add(isArray(mop) ? (mop[0] ?? null) : null);
   }
-  if (names.size === 0 || [...names].some((name) => name !== "r" && name !== "w" && name !== "append")) return null;
+  if (names.size === 0 || [...names].some((name) => !ISOLATION_STEPS.some((step) => step === name))) return null;
   return names.has("append") ? "list-append" : "rw-register";
 }
 

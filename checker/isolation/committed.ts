@@ -9,7 +9,7 @@
 
 import { memoize } from "../base/memoize.js";
 import { accumulate, groupRows, pickRows } from "../history/int-columns.js";
-import { INFO, NEVER, OK, type TxnHistory } from "../history/transaction-columns.js";
+import { INFO, MISSED, NEVER, OK, type TxnHistory } from "../history/transaction-columns.js";
 import type { Separated } from "./repeats.js";
 import { lastRead, type VersionLists } from "./version-lists.js";
 import type { Writers } from "./writers.js";
@@ -53,6 +53,11 @@ export interface Committed {
   readonly readWriter: Int32Array;
   /** For reads that several versions can explain, all of these; the reader's own does not count. null: there are none. */
   readonly alternatives: ReadonlyMap<number, readonly number[]> | null;
+  /**
+   * For each read, twice the micro-operation of its step, which the rows of a predicate share; plus 1 for a row that was
+   * not returned. null: there are no predicates.
+   */
+  readonly readStep: Int32Array | null;
   /** The versions that it wrote, in the same format, ascending. */
   readonly writeStart: Int32Array;
   readonly writeKey: Int32Array;
@@ -197,7 +202,7 @@ const externalReads = (
   { mops: { reads, txnOf } }: Writers,
   versions: VersionLists | null,
   { txns, indexOf, elementWriter, ofElement, sources }: Numbering,
-): Pick<Committed, "readStart" | "readKey" | "readVersion" | "readWriter" | "alternatives"> => {
+): Pick<Committed, "readStart" | "readKey" | "readVersion" | "readWriter" | "alternatives" | "readStep"> => {
   const { txnType, mopKey, mopTarget, mopLength } = history;
   const isList = versions !== null;
   const readStart = new Int32Array(txns + 1);
@@ -208,9 +213,15 @@ const externalReads = (
   const versionsOf = memoize((elements: readonly number[]) =>
     elements.map((one) => (one < 0 ? INITIAL_VERSION : ofElement[one]!)),
   );
-  let count = 0;
+  const readStep = history.predicates.size === 0 ? null : new Int32Array(reads.length);
+  let [count, predicate] = [0, -1];
   for (let i = 0; i < reads.length; i++) {
     const mop = reads[i]!;
+    if (readStep !== null) {
+      if (history.predicates.has(mopKey[mop]!)) predicate = mop;
+      const isRow = predicate >= 0 && mop <= predicate + mopLength[predicate]!;
+      readStep[count] = 2 * (isRow ? predicate : mop) + Number(mopLength[mop] === MISSED);
+    }
     if (txnType[txnOf[mop]!] !== OK) continue;
     const reader = indexOf[txnOf[mop]!]!;
     const element = isList ? lastRead(history, mop) : mopTarget[mop]!;
@@ -230,15 +241,22 @@ const externalReads = (
     readVersion: readVersion.subarray(0, count),
     readWriter: readWriter.subarray(0, count),
     alternatives,
+    readStep: readStep?.subarray(0, count) ?? null,
   };
 };
+
+/** Whether a read stands for a row that a predicate did not return. */
+export const isMissedRow = ({ readStep }: Committed, read: number): boolean => ((readStep?.[read] ?? 0) & 1) === 1;
+
+/** What repeatable read must serialize. */
+export const withoutMissedRows = (whole: Committed): Committed => restrict(whole, [...whole.id.keys()], false);
 
 /**
  * The history restricted to some transactions. It has every level that the whole history has, because an order that
  * explains the whole also explains the part. Reads of a register that a removed writer can explain are dropped, and lists lose the
- * elements of removed writers. `members`: ascending.
+ * elements of removed writers. `members`: ascending. `hasMissedRows`: false drops the reads of rows that predicates did not return.
  */
-export const restrict = (whole: Committed, members: readonly number[]): Committed => {
+export const restrict = (whole: Committed, members: readonly number[], hasMissedRows = true): Committed => {
   const kept = new Map(members.map((txn, index) => [txn, index]));
   const keyOf = new Map<number, number>();
   const versionsOfKey: number[][] = [];
@@ -262,11 +280,18 @@ export const restrict = (whole: Committed, members: readonly number[]): Committe
   const readStart = [0];
   const readKey: number[] = [];
   const readVersion: number[] = [];
+  const readStep: number[] = [];
   // Reads may add keys that have no versions.
   const reads = members.map((txn) => {
-    const rows: (readonly [key: number, version: number, possible?: readonly number[]])[] = [];
+    const rows: (readonly [key: number, version: number, step: number, possible?: readonly number[]])[] = [];
     for (let i = whole.readStart[txn]!; i < whole.readStart[txn + 1]!; i++) {
-      rows.push([localKey(whole.readKey[i]!), whole.readVersion[i]!, whole.alternatives?.get(i)]);
+      if (!hasMissedRows && isMissedRow(whole, i)) continue;
+      rows.push([
+        localKey(whole.readKey[i]!),
+        whole.readVersion[i]!,
+        whole.readStep?.[i] ?? 0,
+        whole.alternatives?.get(i),
+      ]);
     }
     return rows;
   });
@@ -289,7 +314,7 @@ export const restrict = (whole: Committed, members: readonly number[]): Committe
       : [],
   );
   for (const [reader, rows] of reads.entries()) {
-    for (const [key, version, possible] of rows) {
+    for (const [key, version, step, possible] of rows) {
       if (possible !== undefined) {
         if (placesOf(possible).length === 0) continue;
         alternatives.set(readKey.length, placesOf(possible));
@@ -304,6 +329,7 @@ export const restrict = (whole: Committed, members: readonly number[]): Committe
       if (place === undefined) continue;
       readKey.push(key);
       readVersion.push(place);
+      readStep.push(step);
     }
     readStart.push(readKey.length);
   }
@@ -325,6 +351,7 @@ export const restrict = (whole: Committed, members: readonly number[]): Committe
     readKey: Int32Array.from(readKey),
     readVersion: Int32Array.from(readVersion),
     readWriter: Int32Array.from(readVersion, (version) => (version < 0 ? -1 : versionWriter[version]!)),
+    readStep: whole.readStep && Int32Array.from(readStep),
     alternatives: alternatives.size === 0 ? null : alternatives,
     ...versionsByWriter(table, members.length),
   };

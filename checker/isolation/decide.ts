@@ -4,8 +4,8 @@
 
 import { searchChoices } from "./choices.js";
 import { type CommitRule, findCommitOrder } from "./commit-order.js";
-import { type Committed, restrict } from "./committed.js";
-import { implies, type Level } from "./levels.js";
+import { type Committed, restrict, withoutMissedRows } from "./committed.js";
+import { implies, type Level, READ_COMMITTED, REPEATABLE_READ } from "./levels.js";
 import { listOrder } from "./list-order.js";
 import { replay } from "./replay.js";
 import { findVisibilityOrder, type VisibilityRule } from "./visibility.js";
@@ -23,6 +23,13 @@ export type Decision =
 
 /** `workMax`: maximum number of steps. */
 export const decide = (committed: Committed, level: Level, workMax: number): Decision => {
+  if (level === REPEATABLE_READ) {
+    const weak = decide(committed, READ_COMMITTED, workMax);
+    if (weak.kind !== "holds") return weak;
+    const items = withoutMissedRows(committed);
+    const found = decide(items, { ...level, name: "serializable" }, workMax);
+    return found.kind === "holds" ? { chosen: items, ...found } : found;
+  }
   if (committed.alternatives !== null) {
     return searchChoices(committed, level, workMax, (chosen, left) => decide(chosen, level, left));
   }

@@ -49,6 +49,13 @@ export const LEVELS: readonly Level[] = RULES.flatMap(({ name, rule }) =>
   STRENGTHS.map(([order, prefix]) => ({ name: RENAMED[prefix + name] ?? prefix + name, rule, order })),
 );
 
+/**
+ * Adya's PL-2.99: read committed, and serializable apart from the rows that predicates did not return. It is a level of its
+ * own only in histories with predicates.
+ */
+export const REPEATABLE_READ: Level = { name: "repeatable-read", rule: "serializable", order: null };
+export const READ_COMMITTED: Level = LEVELS.find(({ name }) => name === "read-committed")!;
+
 /** Other names of the same levels. For single keys, repeatable read is the same as serializability. */
 const ALIASES: { readonly [name: string]: string } = {
   "PL-1": "read-uncommitted",
@@ -98,7 +105,9 @@ export type NamedLevel =
 
 const byName = new Map(LEVELS.map((level) => [level.name, level]));
 
-export const levelNamed = (name: string): NamedLevel => {
+export const levelNamed = (name: string, hasPredicates = false): NamedLevel => {
+  if (hasPredicates && (name === REPEATABLE_READ.name || name === "PL-2.99"))
+    return { kind: "level", level: REPEATABLE_READ };
   const level = byName.get(ALIASES[name] ?? name);
   if (level !== undefined) return { kind: "level", level };
   const because = REFUSED[name];
@@ -125,7 +134,9 @@ const strength = (order: Order): number => STRENGTHS.findIndex(([one]) => one ==
 
 /** Whether every history that has one level also has the other. Each level implies itself. */
 export const implies = (level: Level, other: Level): boolean =>
-  implied.get(level.rule)!.has(other.rule) && strength(level.order) >= strength(other.order);
+  level === REPEATABLE_READ
+    ? other === level || implies(READ_COMMITTED, other)
+    : implied.get(level.rule)!.has(other.rule) && strength(level.order) >= strength(other.order);
 
 export const strongestOf = (levels: readonly Level[]): readonly Level[] =>
   levels.filter((level) => !levels.some((other) => other !== level && implies(other, level)));

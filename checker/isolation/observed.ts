@@ -5,6 +5,7 @@ import { Findings } from "./finding.js";
 import { checkListInternal } from "./list-internal.js";
 import { checkListReads } from "./list-reads.js";
 import { withoutOwnWrites } from "./own-writes.js";
+import { checkRows } from "./predicates.js";
 import { checkRegisterReads } from "./register-reads.js";
 import type { Separated } from "./repeats.js";
 import { checkDirtyUpdates, checkLostUpdates } from "./updates.js";
@@ -25,6 +26,7 @@ export const observe = ({ history, sources }: Separated): Observed => {
   const { history: others, missed } = withoutOwnWrites(history, writers);
   if (history.workload === "rw-register") {
     checkRegisterReads(history, writers, findings);
+    checkRows(history, findings);
     checkLostUpdates(history, writers, findings, sources);
     return {
       findings,

@@ -3,7 +3,7 @@
  * reads.
  */
 
-import { NOTHING, OK, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
+import { MISSED, NOTHING, OK, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
 import type { Findings } from "./finding.js";
 import type { Writers } from "./writers.js";
 
@@ -29,7 +29,11 @@ export const checkRegisterReads = (history: TxnHistory, writers: Writers, findin
 };
 
 /** Reads of another value than the transaction last read or wrote. At most one finding per transaction. */
-const checkInternal = ({ txnType, mopKind, mopTarget }: TxnHistory, { mops }: Writers, findings: Findings): void => {
+const checkInternal = (
+  { txnType, mopKind, mopTarget, mopLength }: TxnHistory,
+  { mops }: Writers,
+  findings: Findings,
+): void => {
   const { revisits, txnOf, before } = mops;
   let reported = -1;
   for (let i = 0; i < revisits.length; i++) {
@@ -37,6 +41,8 @@ const checkInternal = ({ txnType, mopKind, mopTarget }: TxnHistory, { mops }: Wr
     const txn = txnOf[mop]!;
     const known = mopTarget[before[mop]!]!;
     if (txnType[txn] !== OK || txn === reported || mopKind[mop] !== READ || known === mopTarget[mop]) continue;
+    // The version of a missed row is only a guess.
+    if (mopLength[mop] === MISSED || mopLength[before[mop]!] === MISSED) continue;
     reported = txn;
     findings.add("internal", { kind: "internal", txn, mop, expected: known === NOTHING ? [] : [known], prefix: false });
   }

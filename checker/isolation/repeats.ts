@@ -7,7 +7,8 @@
 
 import { addTo, countBelow, countWhile } from "../base/lists.js";
 import { canonical } from "../history/canonical.js";
-import { FAIL, INFO, NOTHING, OK, READ, type TxnHistory } from "../history/transaction-columns.js";
+import { FAIL, INFO, MISSED, NOTHING, OK, READ, type TxnHistory } from "../history/transaction-columns.js";
+import { selectsVersion } from "./predicates.js";
 
 export interface Separated {
   readonly history: TxnHistory;
@@ -72,34 +73,45 @@ function assignReads(
   for (const element of writes.keys())
     if (history.elementValue(element) === null) deletes.set(elementKey[element]!, element);
   const timeOf = (txn: number): number => (txn < 0 ? -1 : txnType[txn] === OK ? txnCompleted[txn]! : txnBegun[txn]!);
-  const known = new Map<number, { readonly visible: readonly Write[]; readonly elements: readonly number[] }>();
-  const findVisible = (original: number) => {
-    if (!known.has(original)) {
-      const visible = (writes.get(original) ?? []).filter(({ isVisible }) => isVisible);
-      const initial = history.initialValue?.(elementKey[original]!) ?? null;
-      if (canonical(initial) === canonical(history.elementValue(original))) {
-        visible.push({ txn: -1, element: NOTHING, isVisible: true });
-      }
-      visible.sort((a, b) => timeOf(a.txn) - timeOf(b.txn));
-      known.set(original, { visible, elements: visible.map(({ element }) => element) });
-    }
-    return known.get(original)!;
+  const byKey = new Map<number, number[]>();
+  for (const original of writes.keys()) addTo(byKey, elementKey[original]!, original);
+  const known = new Map<
+    number | string,
+    { readonly visible: readonly Write[]; readonly elements: readonly number[] }
+  >();
+  const collect = (name: number | string, originals: readonly number[], isInitial: boolean) => {
+    const visible = originals.flatMap((original) => writes.get(original) ?? []).filter(({ isVisible }) => isVisible);
+    if (isInitial) visible.push({ txn: -1, element: NOTHING, isVisible: true });
+    visible.sort((a, b) => timeOf(a.txn) - timeOf(b.txn));
+    return known.set(name, { visible, elements: visible.map(({ element }) => element) }).get(name)!;
+  };
+  const isInitial = (original: number): boolean =>
+    canonical(history.initialValue?.(elementKey[original]!) ?? null) === canonical(history.elementValue(original));
+  const findVisible = (original: number) => known.get(original) ?? collect(original, [original], isInitial(original));
+  /** A row that a predicate did not return had any version that does not match. */
+  const findUnselected = (predicate: number, key: number) => {
+    const isOther = (element: number): boolean => !selectsVersion(history, predicate, key, element);
+    const name = `${predicate} ${key}`;
+    return known.get(name) ?? collect(name, (byKey.get(key) ?? []).filter(isOther), isOther(NOTHING));
   };
   const findLastOverwrite = indexOverwrites(history);
   const sources = new Map<number, readonly number[]>();
   for (let txn = 0; txn < txns; txn++) {
     const ownWrites = new Map<number, number>();
+    let predicate = -1;
     for (let mop = mopStart[txn]!; txnType[txn] === OK && mop < mopStart[txn]! + mopCount[txn]!; mop++) {
       const key = mopKey[mop]!;
       if (mopKind[mop] !== READ) ownWrites.set(key, mop);
-      const original = history.mopTarget[mop] === NOTHING ? deletes.get(key) : history.mopTarget[mop];
+      if (history.predicates.has(key)) predicate = key;
+      const isMissed = history.mopLength[mop] === MISSED;
+      const original = history.mopTarget[mop] === NOTHING && !isMissed ? deletes.get(key) : history.mopTarget[mop];
       if (mopKind[mop] !== READ || original === undefined) continue;
       const own = ownWrites.get(key);
       if (own !== undefined && history.mopTarget[own] === original) {
         mopTarget[mop] = mopTarget[own]!;
         continue;
       }
-      const { visible, elements } = findVisible(original);
+      const { visible, elements } = isMissed ? findUnselected(predicate, key) : findVisible(original);
       // Of the writes around the reader's completion, one that real time allows, with a known outcome if possible.
       const at = countWhile(visible.length, (i) => timeOf(visible[i]!.txn) < timeOf(txn));
       const near = [...visible.slice(Math.max(0, at - NEAR), at).reverse(), ...visible.slice(at, at + NEAR)].filter(

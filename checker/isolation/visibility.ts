@@ -84,7 +84,7 @@ const requireWholeAppends = (committed: Committed, isAtomic: boolean, found: Req
 
 /** The same for registers. */
 const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requirements): void => {
-  const { txns, keys, readStart, readKey, readWriter, writeStart, writeKey, writeVersion } = committed;
+  const { txns, keys, readStart, readKey, readWriter, readStep, writeStart, writeKey, writeVersion } = committed;
   // For each key, the first read of the current transaction that must see the writer. Then the next one with another result.
   const first = new Int32Array(keys).fill(-1);
   const second = new Int32Array(keys);
@@ -110,7 +110,7 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
       const other = second[readKey[read]!]!;
       if (other >= 0) found.contradiction ??= [txn, readWriter[read]!, readWriter[other]!].filter((each) => each >= 0);
     }
-    for (let read = end - 1; read >= start; read--) {
+    for (let read = end - 1, later = end; read >= start; read--) {
       const writer = readWriter[read]!;
       if (writer >= 0 && firstReadFrom[writer] === read) {
         // Iterates over the smaller set of keys.
@@ -119,13 +119,16 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
             if (first[writeKey[write]!]! >= start) requireWrite(writer, write, txn);
           }
         } else {
-          for (let other = isAtomic ? start : read + 1; other < end; other++) {
+          for (let other = isAtomic ? start : later; other < end; other++) {
             const write = findWrite(committed, writer, readKey[other]!);
             if (write >= 0) requireWrite(writer, write, txn);
           }
         }
       }
-      if (!isAtomic) addRead(read, start);
+      // The rows of one predicate were read in an unknown order.
+      if (isAtomic || (readStep !== null && read > start && readStep[read]! >> 1 === readStep[read - 1]! >> 1))
+        continue;
+      while (later > read) addRead(--later, start);
     }
   }
 };

@@ -12,7 +12,7 @@ import { type Operation, copyOperation } from "../history/operation.js";
 import { describeOtherSteps, repeatsSteps } from "../history/transaction-columns.js";
 import { operationIdentity } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
-import { isReadStep, isWriteStep, MODEL_OPERATIONS } from "./signatures.js";
+import { isPredicateStep, isReadStep, isWriteStep, MODEL_OPERATIONS } from "./signatures.js";
 import { isArray } from "../base/json.js";
 
 /** Values by key. A missing key was neither written nor read yet. */
@@ -70,7 +70,7 @@ function parseMicroOperations(op: Operation): readonly MicroOperation[] | null {
     if (member === null || !isArray(member) || member.length !== 3) return null;
     const [f, key, value = null] = member;
     const write = isWriteStep(f);
-    if ((!write && !isReadStep(f)) || key === undefined) return null;
+    if ((!write && !isReadStep(f)) || isPredicateStep(f) || key === undefined) return null;
     if (write || op.type === "ok") micros.push({ write, key: typeof key === "string" ? key : canonical(key), value });
   }
   return micros;

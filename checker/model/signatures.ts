@@ -98,7 +98,13 @@ export const answerOf = (f: string): Signature["answer"] => signatureOf(f)?.answ
 export const returnsValue = (f: string): boolean => answerOf(f) === "value" || answerOf(f) === "element";
 
 /** The steps `[name, key, value]` of transactions, by what they do to the key. */
-const STEPS = { read: ["r", "read"], write: ["w", "write"] };
+const STEPS = { read: ["r", "read"], predicate: ["scan", "rp"], write: ["w", "write", "insert", "delete"] };
 
-export const isReadStep = (name: unknown): boolean => STEPS.read.some((one) => one === name);
+export const isPredicateStep = (name: unknown): boolean => STEPS.predicate.some((one) => one === name);
+export const isReadStep = (name: unknown): boolean => STEPS.read.some((one) => one === name) || isPredicateStep(name);
 export const isWriteStep = (name: unknown): boolean => STEPS.write.some((one) => one === name);
+
+/** The steps that the isolation checker reads. Knossos' `read` and `write` belong to the model multi-register. */
+export const ISOLATION_STEPS: readonly string[] = ["append", ...Object.values(STEPS).flat()].filter(
+  (name) => name !== "read" && name !== "write",
+);

@@ -3,6 +3,7 @@
 import { drawOperations } from "../../checker/counterexample/picture.js";
 import type { ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
 import { describeVerdict, nameViolatedProperty } from "../../checker/judge.js";
+import { isPredicateStep } from "../../checker/model/signatures.js";
 import type { Verdict } from "../../checker/verdict.js";
 import { capitalize, formatOperation, truncate } from "./chart/format.js";
 import { escapeInvisible } from "./chart/html.js";
@@ -46,7 +47,7 @@ function formatTransaction(
   columns: number,
 ): string {
   const keys = new Set(edges.map(({ key }) => JSON.stringify(key)));
-  const relevant = value.filter(([, key]) => keys.has(JSON.stringify(key)));
+  const relevant = value.filter(([f, key]) => isPredicateStep(f) || keys.has(JSON.stringify(key)));
   const shown = relevant.length === 0 ? value : relevant;
   const who = `  ${name}  client ${process}: `;
   return escapeInvisible(who + formatOperation({ f: "", type, value: shown }, columns - who.length).trimStart());

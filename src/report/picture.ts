@@ -330,7 +330,7 @@ const drawTransactions = (
       width - words.length * CHARACTER - 12,
       Math.max(0, middle.x - (words.length * CHARACTER + 12) / 2),
     );
-    const isBad = kind === "rw" || kind === "differs" || kind === "own";
+    const isBad = kind === "rw" || kind === "rwp" || kind === "differs" || kind === "own";
     return [
       arrow(`M${px(start.x)} ${start.y}L${px(end.x)} ${end.y}`, isBad ? "bad" : "plain", isBad || isAssumed),
       label(x, middle.y, words, isBad ? "red" : "dim"),

@@ -442,6 +442,7 @@ const isOrder = ({ kind }: ShownEdge): boolean => kind === "realtime" || kind ==
 /** The common names say more than Adya's types do, so each is used only if the transactions show it. */
 const nameAnomaly = (anomaly: ExplainedAnomaly): string => {
   const { type, edges } = anomaly;
+  if (edges.some(({ kind }) => kind === "rwp")) return type === "G2" ? "predicate write skew" : "phantom";
   if (edges.some(isOrder) && findStaleEdge(anomaly) !== null) return "stale read";
   if (isLostUpdate(anomaly)) return "lost update";
   if (!edges.some(isOrder)) {

@@ -51,7 +51,7 @@ export const formatOperation = (op: Pick<ShownOperation, "f" | "type" | "value">
 const ANSWERS: ReadonlySet<string> = new Set(["read", "dequeue", "drain", "generate"]);
 
 type MicroOperation = readonly [f: string, key: Json, value: Json];
-const MICRO: ReadonlySet<Json> = new Set(["r", "w", "append", "add"]);
+const MICRO: ReadonlySet<Json> = new Set(["r", "w", "append", "add", "scan", "rp"]);
 
 /** The micro-operations of a transaction, [f, key, value]; null if the value has another format. */
 const microOperations = (json: Json): readonly MicroOperation[] | null => {

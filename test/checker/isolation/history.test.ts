@@ -176,7 +176,7 @@ describe("input errors are reported with their line, not as anomalies", () => {
     ]);
     expect(problems(`{"process":0,"type":"ok","f":"txn","value":[["r","x",[1,}]]}`)).toHaveLength(1);
     expect(problems(`{"process":0,"type":"invoke","f":"txn","value":[["r","x"],["frob","x",1]]}`)).toEqual([
-      '1: unknown micro-operation "frob" (expected r, w or append)',
+      '1: unknown micro-operation "frob" (expected append, r, scan, rp, w, insert, delete)',
     ]);
   });
 

@@ -24,6 +24,7 @@ const committed: Committed = {
   readVersion: none,
   readWriter: none,
   alternatives: null,
+  readStep: null,
   writeStart: empty,
   writeKey: none,
   writeVersion: none,

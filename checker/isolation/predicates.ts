@@ -1,0 +1,85 @@
+/**
+ * Reduces reads by predicate to reads of single keys (Adya 1999, section 3.1.3: the version set of a predicate).
+ *
+ * Such a read sees one version of every key. The rows that it returned are ordinary reads. Of each other key it saw some
+ * version that does not match, perhaps the initial one or a deletion. That is a read with several possible writers, which
+ * `repeats.ts` and `choices.ts` decide. Keys that never match are left out, because any of their versions will do.
+ */
+
+import { Ints } from "../history/growable.js";
+import { MISSED, NOTHING, OK, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
+import { nameKey } from "../model/predicate.js";
+import type { Findings } from "./finding.js";
+
+/** Whether the predicate of a read selects a version of a key: an element, or NOTHING for the initial one. */
+export const selectsVersion = (history: TxnHistory, predicate: number, key: number, element: number): boolean =>
+  history.predicates.get(predicate)!(
+    nameKey(history.keyName(key)),
+    element === NOTHING ? (history.initialValue?.(key) ?? null) : history.elementValue(element),
+  );
+
+/** The same history, with a read of each row that a predicate might have returned and did not. */
+export function withMissedRows(history: TxnHistory): TxnHistory {
+  if (history.predicates.size === 0) return history;
+  const { txns, txnType, mopKind, mopKey, mopTarget, mopLength, predicates } = history;
+  const candidates = new Map(
+    [...predicates.keys()].map((predicate) => [predicate, findCandidates(history, predicate)]),
+  );
+  const [kinds, keys, targets, lengths] = [new Ints(), new Ints(), new Ints(), new Ints()];
+  const add = (kind: number, key: number, target: number, length: number): void => {
+    kinds.push(kind);
+    keys.push(key);
+    targets.push(target);
+    lengths.push(length);
+  };
+  const [mopStart, mopCount] = [new Int32Array(txns), new Int32Array(txns)];
+  for (let txn = 0; txn < txns; txn++) {
+    mopStart[txn] = kinds.length;
+    const ownWrites = new Map<number, number>();
+    const start = history.mopStart[txn]!;
+    for (let mop = start; mop < start + history.mopCount[txn]!; mop++) {
+      const [key, at] = [mopKey[mop]!, kinds.length];
+      add(mopKind[mop]!, key, mopTarget[mop]!, mopLength[mop]!);
+      if (mopKind[mop] === WRITE) ownWrites.set(key, mopTarget[mop]!);
+      if (txnType[txn] !== OK || !predicates.has(key)) continue;
+      const returned = new Set(mopKey.subarray(mop + 1, mop + 1 + mopLength[mop]!));
+      for (const other of candidates.get(key)!) {
+        // An own write that does not match explains why the row is missing.
+        const own = ownWrites.get(other);
+        if (returned.has(other) || (own !== undefined && !selectsVersion(history, key, other, own))) continue;
+        add(READ, other, NOTHING, MISSED);
+        lengths.buffer[at]!++;
+      }
+    }
+    mopCount[txn] = kinds.length - mopStart[txn]!;
+  }
+  const columns = { mopKind: Uint8Array.from(kinds.view()), mopKey: keys.view(), mopTarget: targets.view() };
+  return { ...history, ...columns, mopLength: lengths.view(), mopStart, mopCount, hasRepeats: true };
+}
+
+/** The keys with a version that a predicate selects. */
+function findCandidates(history: TxnHistory, predicate: number): ReadonlySet<number> {
+  const found = new Set<number>();
+  for (let key = 0; key < history.keys; key++)
+    if (!history.predicates.has(key) && selectsVersion(history, predicate, key, NOTHING)) found.add(key);
+  for (const [element, key] of history.elementKey.entries())
+    if (!found.has(key) && selectsVersion(history, predicate, key, element)) found.add(key);
+  return found;
+}
+
+/** Finds rows that a read returned twice or although they do not match, and missed rows that matched all the time. */
+export function checkRows(history: TxnHistory, findings: Findings): void {
+  const { txns, txnType, mopStart, mopCount, mopKey, mopTarget, mopLength, predicates } = history;
+  for (let txn = 0; predicates.size > 0 && txn < txns; txn++) {
+    for (let step = mopStart[txn]!; txnType[txn] === OK && step < mopStart[txn]! + mopCount[txn]!; step++) {
+      if (!predicates.has(mopKey[step]!)) continue;
+      const seen = new Set<number>();
+      for (let mop = step + 1; mop <= step + mopLength[step]!; mop++) {
+        const [key, element] = [mopKey[mop]!, mopTarget[mop]!];
+        if (seen.has(key) || selectsVersion(history, mopKey[step]!, key, element) === (mopLength[mop] === MISSED))
+          findings.add("wrong-row", { kind: "odd-element", txn, mop, element });
+        seen.add(key);
+      }
+    }
+  }
+}
