@@ -39,8 +39,13 @@ export const withoutOwnWrites = (history: TxnHistory, { mops }: Writers): Withou
     }
     if (isList) {
       let others = mopLength[mop]!;
-      for (; own >= 0 && others > 0 && lists[target]![others - 1] === own; others--) own = appendedBefore[own]!;
-      if (own < 0) mopLength[mop] = others;
+      // An own element that the list contains twice stays, so that it is reported.
+      let isRepeated = false;
+      for (; own >= 0 && others > 0 && lists[target]![others - 1] === own; others--) {
+        isRepeated ||= lists[target]!.indexOf(own) < others - 1;
+        own = appendedBefore[own]!;
+      }
+      if (own < 0 && !isRepeated) mopLength[mop] = others;
     }
     if ((isList ? own < 0 : own === target) || txn === reported) continue;
     reported = txn;

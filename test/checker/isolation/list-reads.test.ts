@@ -166,3 +166,8 @@ test("an incompatible order is counted for each key, and reads that agree are va
   expect(checkIsolation(disagreed, claim).details.counts["incompatible-order"]).toBe(keys);
   expect(checkIsolation(agreed, claim).status).toBe("valid");
 });
+
+test("a transaction that reads its own append twice has a duplicate", () => {
+  const { details } = lists("0 invoke append y 1, r y\n0 ok append y 1, r y [1 1]");
+  expect(details.anomalyTypes).toEqual(["duplicate-elements"]);
+});
