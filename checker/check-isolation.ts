@@ -125,6 +125,7 @@ const FORBIDDEN_FROM: { readonly [type: string]: string } = {
   "future-read": "read-committed",
   "incompatible-order": "read-committed",
   "duplicate-elements": "read-committed",
+  "skipped-append": "read-committed",
   "dirty-update": "read-committed",
   internal: "read-atomic",
   "lost-update": "parallel-snapshot-isolation",

@@ -89,6 +89,8 @@ class Sentences {
   #badRead(type: string, { txn, mop, writer, element }: Case<"bad-read">): string {
     const [reader, wrote] = [this.#cast.name(txn), this.#cast.name(writer)];
     const what = `${reader} read ${this.#element(element)} from ${this.#keyOf(mop)}, which ${wrote} wrote`;
+    if (type === "skipped-append")
+      return `${what}, but not after ${this.#element(this.#writers.preceding[element])}, which ${wrote} had appended first`;
     return type === "G1a" ? `${what} and aborted` : `${what} and then replaced itself, an intermediate state`;
   }
 

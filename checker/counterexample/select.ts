@@ -17,6 +17,7 @@ const TYPE_ORDER = [
   "wrong-row",
   "duplicate-elements",
   "incompatible-order",
+  "skipped-append",
   "internal",
   "future-read",
   "dirty-update",

@@ -13,6 +13,8 @@ interface InvalidElements {
   readonly aborted: number[];
   readonly unwritten: number[];
   readonly repeated: number[];
+  /** What their transaction appended before does not precede them. */
+  readonly skipping: number[];
 }
 
 export const checkListReads = (
@@ -22,10 +24,10 @@ export const checkListReads = (
   findings: Findings,
 ): void => {
   const { lists, txnType, mopTarget, mopLength } = history;
-  const { failed, overwriter } = writers;
+  const { writer, failed, overwriter } = writers;
   const { reads, txnOf } = writers.mops;
   const invalid = findInvalidElements(history, writers);
-  const report = (txn: number, mop: number, { aborted, unwritten, repeated }: InvalidElements): void => {
+  const report = (txn: number, mop: number, { aborted, unwritten, repeated, skipping }: InvalidElements): void => {
     const length = mopLength[mop]!;
     const first = (positions: readonly number[]): number => lists[mopTarget[mop]!]![positions[0]!]!;
     const odd = (positions: readonly number[]): Finding => ({
@@ -37,6 +39,10 @@ export const checkListReads = (
     if (countBelow(repeated, length) > 0) findings.add("duplicate-elements", odd(repeated));
     findings.addMany("garbage-read", countBelow(unwritten, length), () => odd(unwritten));
     if (txnType[txn] !== OK) return;
+    if (countBelow(skipping, length) > 0) {
+      const element = first(skipping);
+      findings.add("skipped-append", { kind: "bad-read", txn, mop, writer: writer[element]!, element });
+    }
     findings.addMany("G1a", countBelow(aborted, length), () => {
       const element = first(aborted);
       return { kind: "bad-read", txn, mop, writer: failed[element]!, element };
@@ -57,7 +63,10 @@ export const checkListReads = (
 };
 
 /** For each list; null if all its elements are valid. */
-const findInvalidElements = (history: TxnHistory, { writer, failed }: Writers): readonly (InvalidElements | null)[] => {
+const findInvalidElements = (
+  history: TxnHistory,
+  { writer, failed, preceding }: Writers,
+): readonly (InvalidElements | null)[] => {
   const seenIn = new Int32Array(history.elements).fill(-1);
   return history.lists.map((elements, list) => {
     let found: InvalidElements | null = null;
@@ -65,11 +74,13 @@ const findInvalidElements = (history: TxnHistory, { writer, failed }: Writers): 
       const element = elements[i]!;
       const isRepeated = seenIn[element] === list;
       seenIn[element] = list;
-      if (!isRepeated && failed[element]! < 0 && writer[element]! >= 0) continue;
-      found ??= { aborted: [], unwritten: [], repeated: [] };
+      const isSkipping = preceding[element]! >= 0 && seenIn[preceding[element]!] !== list;
+      if (!isRepeated && !isSkipping && failed[element]! < 0 && writer[element]! >= 0) continue;
+      found ??= { aborted: [], unwritten: [], repeated: [], skipping: [] };
       if (isRepeated) found.repeated.push(i);
       if (failed[element]! >= 0) found.aborted.push(i);
       else if (writer[element]! < 0) found.unwritten.push(i);
+      else if (isSkipping) found.skipping.push(i);
     }
     return found;
   });

@@ -9,6 +9,8 @@ export interface Writers {
   readonly failed: Int32Array;
   /** The transaction that wrote it and then wrote the same key again; -1 if there is none. */
   readonly overwriter: Int32Array;
+  /** The element that its transaction wrote to the same key before; -1 if there is none. */
+  readonly preceding: Int32Array;
   readonly mops: MopIndex;
 }
 
@@ -28,7 +30,13 @@ export interface MopIndex {
 
 export const writersOf = (history: TxnHistory): Writers => {
   const column = (): Int32Array => new Int32Array(history.elements).fill(-1);
-  const writers = { writer: column(), failed: column(), overwriter: column(), mops: indexMops(history) };
+  const writers = {
+    writer: column(),
+    failed: column(),
+    overwriter: column(),
+    preceding: column(),
+    mops: indexMops(history),
+  };
   findWriters(history, writers);
   findOverwriters(history, writers);
   return writers;
@@ -81,13 +89,15 @@ const findWriters = ({ txnType, mopTarget }: TxnHistory, { writer, failed, mops 
   }
 };
 
-const findOverwriters = ({ mopKind, mopTarget }: TxnHistory, { overwriter, mops }: Writers): void => {
+const findOverwriters = ({ mopKind, mopTarget }: TxnHistory, { overwriter, preceding, mops }: Writers): void => {
   const { revisits, txnOf, before } = mops;
   for (let i = 0; i < revisits.length; i++) {
     const mop = revisits[i]!;
     if (mopKind[mop] === READ) continue;
     let write = before[mop]!;
     while (write >= 0 && mopKind[write] === READ) write = before[write]!;
-    if (write >= 0) overwriter[mopTarget[write]!] = txnOf[mop]!;
+    if (write < 0) continue;
+    overwriter[mopTarget[write]!] = txnOf[mop]!;
+    preceding[mopTarget[mop]!] = mopTarget[write]!;
   }
 };

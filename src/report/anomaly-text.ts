@@ -22,6 +22,7 @@ const OTHERS: { readonly [type: string]: string } = {
   "dirty-update": "A committed write was applied on top of an aborted one.",
   "duplicate-elements": "A list holds an element more than once, although it was appended once.",
   "incompatible-order": "Reads show the elements of a list in different orders.",
+  "skipped-append": "A list holds an append of a transaction without the one that this transaction made before.",
   "future-read": "A transaction read a value before it wrote that value itself.",
   "wrong-row": "A read by predicate returned a row that does not match, or lacks one that always did.",
   "garbage-read": "A transaction read a value that was never written.",

@@ -171,3 +171,9 @@ test("a transaction that reads its own append twice has a duplicate", () => {
   const { details } = lists("0 invoke append y 1, r y\n0 ok append y 1, r y [1 1]");
   expect(details.anomalyTypes).toEqual(["duplicate-elements"]);
 });
+
+test.each(["[2 1 3]", "[1 3]", "[3]"])("the appends of a transaction are all there, in their order: not %s", (read) => {
+  const appends = "append x 1, append x 2, append x 3";
+  const picture = `0 invoke ${appends}\n0 ok ${appends}\n1 invoke r x\n1 ok r x ${read}`;
+  expect(lists(picture, { consistency: ["read-committed"] }).details.anomalyTypes).toEqual(["skipped-append"]);
+});
