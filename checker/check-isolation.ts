@@ -35,6 +35,7 @@ import { minimalTransactions } from "./isolation/minimal.js";
 import { observe, type Observed } from "./isolation/observed.js";
 import { withMissedRows } from "./isolation/predicates.js";
 import { separateWrites } from "./isolation/repeats.js";
+import { checkRetries, findRetries } from "./isolation/retries.js";
 import { replay } from "./isolation/replay.js";
 import type { Verdict } from "./verdict.js";
 
@@ -83,6 +84,11 @@ export const checkIsolation = (history: TxnHistory, options: IsolationOptions): 
     return { status: "unknown", checker: "isolation", because, witness: [], details };
   };
   if (history.problemCount > 0) return unknown(describeProblems(history), empty);
+  const retries = findRetries(history);
+  if (retries.size > 0) {
+    const check = (distinct: TxnHistory) => checkIsolation(distinct, options);
+    return checkRetries(history, retries, { check, stepsMax: options.stepsMax ?? STEPS_MAX });
+  }
   const separated = separateWrites(withMissedRows(history));
   const observed = observe(separated);
   const counted =

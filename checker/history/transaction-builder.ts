@@ -16,6 +16,7 @@ import {
   FAIL,
   NOT_INVOKED,
   NOTHING,
+  OK,
   READ,
   WRITE,
   type Problem,
@@ -206,21 +207,22 @@ export class TransactionBuilder {
     if (earlier >= 0 || this.#elements.codes.buffer[element] === NULL) this.#repeats.set(txn, line);
   }
 
-  /** The order of a list is known from its elements, so only a transaction that failed may repeat one. */
+  /** The order of a list is known from its elements, so one is appended again only as a retry after a failure or a timeout. */
   #reportRepeatedAppends(txnType: Uint8Array): void {
-    const isAppended = new Uint8Array(this.#writer.length);
+    const appender = new Int32Array(this.#writer.length).fill(-1);
     for (let txn = 0; txn < this.count; txn++) {
       const start = this.#start.buffer[txn]!;
       for (let at = start; txnType[txn] !== FAIL && at < start + this.#length.buffer[txn]!; at++) {
         const element = this.#targets[at]!;
         if (this.#kinds[at] === READ) continue;
-        if (isAppended[element] === 1) {
+        const other = appender[element]!;
+        if (other === txn || (other >= 0 && txnType[other] === OK && txnType[txn] === OK)) {
           const value = JSON.stringify(this.values.value(this.#elements.codes.buffer[element]!));
           const key = JSON.stringify(this.values.value(this.#keyCodes.buffer[this.#keyOf[at]!]!));
-          const message = `${value} is appended to key ${key} a second time: elements must be unique per key, unless the other append failed`;
+          const message = `${value} is appended to key ${key} a second time: elements must be unique per key, unless the other append failed or timed out`;
           this.problem(this.#repeats.get(txn) ?? 0, "duplicate-write", message);
         }
-        isAppended[element] = 1;
+        if (other < 0 || txnType[other] !== OK) appender[element] = txn;
       }
     }
   }

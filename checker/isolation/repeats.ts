@@ -48,18 +48,22 @@ export function separateWrites(history: TxnHistory): Separated {
       addTo(writes, original, write);
     }
   }
+  const separated = { ...withCopiedElements(history, originals), hasRepeats: false, mopTarget };
+  const sources = history.workload === "list-append" ? new Map() : assignReads(history, mopTarget, writes);
+  return { history: separated, sources };
+}
+
+/** The same history with further elements, which have the keys and values of `originals`. */
+export function withCopiedElements(history: TxnHistory, originals: readonly number[]): TxnHistory {
+  const { elements } = history;
   const originalOf = (element: number): number => (element < elements ? element : originals[element - elements]!);
   const count = elements + originals.length;
-  const separated: TxnHistory = {
+  return {
     ...history,
-    hasRepeats: false,
-    mopTarget,
     elements: count,
     elementKey: Int32Array.from({ length: count }, (_, element) => history.elementKey[originalOf(element)]!),
     elementValue: (element) => history.elementValue(originalOf(element)),
   };
-  const sources = history.workload === "list-append" ? new Map() : assignReads(history, mopTarget, writes);
-  return { history: separated, sources };
 }
 
 /** Sets the elements of the reads in `mopTarget`, where the writes already have theirs. */

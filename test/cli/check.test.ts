@@ -172,11 +172,11 @@ test("missing lines, unknown micro-operations and values written twice are input
       expect.anything(),
     ],
   });
-  const edn = [0, 1].map((process) => `{:process ${process}, :type :invoke, :f :txn, :value [[:append :x 1]]}`);
+  const edn = [0, 1].map((process) => `{:process ${process}, :type :ok, :f :txn, :value [[:append :x 1]]}`);
   const { exitCode, problems } = await checkLines(edn, "--workload", "list-append");
   expect([exitCode, problems[0]]).toEqual([
     254,
-    '  line 2: 1 is appended to key "x" a second time: elements must be unique per key, unless the other append failed',
+    '  line 2: 1 is appended to key "x" a second time: elements must be unique per key, unless the other append failed or timed out',
   ]);
 });
 

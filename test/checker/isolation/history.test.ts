@@ -181,9 +181,18 @@ describe("input errors are reported with their line, not as anomalies", () => {
   });
 
   test("a value written twice", () => {
-    const again = JSON.stringify({ index: 1, process: 1, type: "invoke", f: "txn", value: [["append", "x", 1]] });
+    const again = JSON.stringify({
+      index: 1,
+      process: 1,
+      type: "invoke",
+      f: "txn",
+      value: [
+        ["append", "y", 1],
+        ["append", "y", 1],
+      ],
+    });
     expect(problems(`${validEvent}\n${again}`)).toEqual([
-      '2: 1 is appended to key "x" a second time: elements must be unique per key, unless the other append failed',
+      '2: 1 is appended to key "y" a second time: elements must be unique per key, unless the other append failed or timed out',
     ]);
   });
 
@@ -194,7 +203,9 @@ describe("input errors are reported with their line, not as anomalies", () => {
   });
 
   test("a history with problems is unknown, with the first problem as the reason", () => {
-    const again = validEvent.replace('"index":0,"process":0', '"index":1,"process":1');
+    const again = validEvent
+      .replace('"index":0,"process":0', '"index":1,"process":1')
+      .replace("]]", '],["append","x",1]]');
     const verdict = checkIsolation(transactionsIn(`${validEvent}\n${again}`), { workload: "list-append" });
     expect(verdict.status).toBe("unknown");
     expect(verdict.because).toMatch(/^not a history that can be judged: line 2: /);
