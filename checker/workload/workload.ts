@@ -51,7 +51,7 @@ const CHECKERS = {
   "pn-counter": forEachKey(checkPnCounter),
   set: forEachKey(checkSet),
   "set-full": forEachKey(checkSetFull),
-  queue: forEachKey(checkFifoQueue),
+  queue: checkFifoQueue,
   "total-queue": forEachKey(checkTotalQueue),
   watch: checkWatch,
   lock: checkLock,

@@ -38,7 +38,7 @@ export async function checkPath(path: string, given: CheckFlags, warn: Warn): Pr
 }
 
 /** Workloads for models whose search often runs out of its budget. */
-const WITHOUT_SEARCH: { readonly [model: string]: string } = { set: "set-full", counter: "counter", queue: "queue" };
+const WITHOUT_SEARCH: { readonly [model: string]: string } = { set: "set-full", counter: "counter" };
 
 /** Reads a history and runs every check. @throws UsageError with all problems of the input */
 export const checkEverything = async (path: string, warn: Warn): Promise<CheckResult> =>

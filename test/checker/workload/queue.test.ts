@@ -56,26 +56,20 @@ const stepOf =
       : places.filter((i) => items[i] === result).map(without);
   };
 
-test("queue: the patterns agree with trying all orders if every dequeue has a known outcome", () => {
+test("queue: the verdict agrees with trying all orders", () => {
   const answers = new VerdictCounts();
   const from = chooseSeed("queue");
   for (let seed = from; seed < from + rounds(12_000); seed++) {
     const history = random(seed, { maxErrorRate: 0.25, info: 0.1, bag: false });
-    const indefinite = history.operations.some(({ f, type }) => f === "dequeue" && type === "info");
     const { status } = checkFifoQueue(history);
-    const right = isLinearizable(history, [], stepOf(false));
-    answers.add(`${indefinite ? "indefinite" : "definite"} ${status} ${right}`);
+    answers.add(status);
     const isEmpty = !history.operations.some(
       ({ f, type, result }) => f === "dequeue" && type === "ok" && result !== null,
     );
-    // Always sound, and complete if every dequeue has a known outcome.
-    if (status === "invalid" || !indefinite) {
-      if (status !== "unknown" || !isEmpty) expect([seed, status]).toEqual([seed, right ? "valid" : "invalid"]);
-    }
+    const right = !isLinearizable(history, [], stepOf(false)) ? "invalid" : isEmpty ? "unknown" : "valid";
+    expect([seed, status]).toEqual([seed, right]);
   }
-  expect(
-    answers.least("definite valid true", "definite invalid false", "indefinite invalid false", "indefinite valid true"),
-  ).toBeGreaterThan(rounds(50));
+  expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(500));
 });
 
 test("total-queue: a correct bag is never invalid, and most errors of a faulty one are found", () => {
@@ -106,15 +100,15 @@ test("two elements dequeued in the wrong order are proven by both enqueues and b
   ]);
   const verdict = checkFifoQueue(history);
   expect(verdict.status).toBe("invalid");
-  expect(verdict.details.counts).toEqual({ overtaken: 1 });
+  expect(verdict.details.counterexamples[0]!.pattern).toBe("overtaken in the queue");
   expect(verdict.witness).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
-  expect(verdict.because).toContain('client 1 dequeued "b" (#4) before client 1 dequeued "a" (#6)');
+  expect(verdict.because).toContain('returned "b", but "a", enqueued before it, was dequeued later');
   expect(checkTotalQueue(history).status).toBe("valid");
 });
 
 test("an empty result is an error only if the queue cannot have been empty", () => {
   const empty = [...row(0, "enqueue", 1), ...row(1, "dequeue", null), ...row(1, "dequeue", 1)];
-  expect(checkFifoQueue(historyOf(empty)).details.counts).toEqual({ empty: 1 });
+  expect(checkFifoQueue(historyOf(empty)).status).toBe("invalid");
   const between = [
     ...row(0, "enqueue", 1),
     ...row(1, "dequeue", 1),
@@ -127,7 +121,7 @@ test("an empty result is an error only if the queue cannot have been empty", () 
 test("an element missing from an empty queue is lost, unless a dequeue of unknown outcome may have removed it", () => {
   const gone = [...row(0, "enqueue", 1), ...row(0, "enqueue", 2), ...row(1, "dequeue", 2), ...row(1, "dequeue", null)];
   expect(checkTotalQueue(historyOf(gone)).details).toMatchObject({ lostCount: 1, lost: [1] });
-  expect(checkFifoQueue(historyOf(gone)).details.counts).toMatchObject({ lost: 1 });
+  expect(checkFifoQueue(historyOf(gone)).status).toBe("invalid");
   const indefinite = [
     [7, "invoke", "dequeue", null],
     [7, "info", "dequeue", null],
@@ -154,7 +148,7 @@ test("an element dequeued twice is a duplicate, unless at-least-once delivery is
   expect(checkTotalQueue(twice, { delivery: "exactly-once" }).status).toBe("invalid");
   expect(checkTotalQueue(twice).status).toBe("valid");
   expect(checkTotalQueue(twice, { delivery: "at-most-once" }).status).toBe("invalid");
-  expect(checkFifoQueue(twice).details.counts).toEqual({ duplicated: 1 });
+  expect(checkFifoQueue(twice).details.counterexamples[0]!.pattern).toBe("taken twice");
 });
 
 test("an element that was never enqueued, or whose enqueue failed, is unexpected", () => {
@@ -162,16 +156,16 @@ test("an element that was never enqueued, or whose enqueue failed, is unexpected
   expect(checkTotalQueue(phantom).details.unexpected).toEqual([9]);
   const failed = historyOf([[0, "invoke", "enqueue", 1], [0, "fail", "enqueue", 1], ...row(1, "dequeue", 1)]);
   expect(checkTotalQueue(failed).status).toBe("invalid");
-  expect(checkFifoQueue(failed).details.counts).toEqual({ unexpected: 1 });
+  expect(checkFifoQueue(failed).details.counterexamples[0]!.pattern).toBe("value never added");
 });
 
-test("repeated elements are supported by total-queue, but not by queue", () => {
+test("repeated elements are supported", () => {
   const again = historyOf([
     ...row(0, "enqueue", 1),
     ...row(0, "enqueue", 1),
     ...row(1, "dequeue", 1),
     ...row(1, "dequeue", 1),
   ]);
-  expect(checkFifoQueue(again).status).toBe("unknown");
+  expect(checkFifoQueue(again).status).toBe("valid");
   expect(checkTotalQueue(again).status).toBe("valid");
 });
