@@ -53,15 +53,16 @@ export interface IsolationOptions {
 const STEPS_MAX = 1e9;
 /** For levels that say nothing about a claim, which should not take much longer than reading the history. */
 const informationalStepsMax = (history: TxnHistory): number => 3e7 + 20 * history.mopKind.length;
+/** What a search for an order of commits costs for each micro-operation, even if it is easy. */
+const PASS_STEPS = 100;
 
-/** @throws RangeError if the claim names a level that is not decided; `levelProblems` lists those beforehand. */
 /**
  * Decides the isolation levels of transactions (Adya 1999, chapters 3 and 4; Biswas and Enea 2019).
  *
  * @example
  * const workload = "list-append";
  * checkIsolation(fromOperations(history.operations, workload), { workload, consistency: ["snapshot-isolation"] });
- * @throws RangeError if the history was read for another workload
+ * @throws RangeError if the history was read for another workload, or for a level that `levelProblems` refuses
  */
 export const checkIsolation = (history: TxnHistory, options: IsolationOptions): Verdict<IsolationDetails> => {
   const { workload, consistency = ["strict-serializable"] } = options;
@@ -158,6 +159,8 @@ const verdict = (
   const decisions = decideAll(committed, {
     levels,
     known: knownViolations(observed),
+    isNeeded: (level) => budget !== undefined || provesClaim(level),
+    passesMax: informationalStepsMax(history) / (PASS_STEPS * history.mopKind.length),
     stepsMax: (level) => {
       if (provesClaim(level)) return stepsMax;
       if (onlyClaims && !claimed.some((claim) => implies(claim, level))) return null;

@@ -72,6 +72,9 @@ export interface Questions {
   readonly known: ReadonlyMap<Level, Decision>;
   /** null: the level is not searched, and stays unknown unless another one decides it. */
   readonly stepsMax: (level: Level) => number | null;
+  /** Whether a level says something about a claim. The others share `passesMax` searches for an order of commits. */
+  readonly isNeeded: (level: Level) => boolean;
+  readonly passesMax: number;
 }
 
 /**
@@ -80,7 +83,7 @@ export interface Questions {
  */
 export const decideAll = (
   committed: Committed,
-  { levels, known, stepsMax }: Questions,
+  { levels, known, stepsMax, isNeeded, passesMax }: Questions,
 ): ReadonlyMap<Level, Decision> => {
   const found = new Map<Level, Decision>();
   const isOpen = (level: Level): boolean => (found.get(level)?.kind ?? "unknown") === "unknown";
@@ -101,6 +104,7 @@ export const decideAll = (
   };
   for (const level of levels) if (stepsMax(level) === null) found.set(level, { kind: "unknown" });
   for (const [level, decision] of known) settle(level, decision);
+  let passes = 0;
   // Starts with the strongest level, because databases usually keep their promises.
   for (
     let next = levels.findLast((level) => stepsMax(level) !== null);
@@ -108,7 +112,8 @@ export const decideAll = (
     next = nextOf(levels.filter((level) => !found.has(level)))
   ) {
     if (found.has(next)) continue;
-    const decision = decide(committed, next, stepsMax(next)!);
+    const isSkipped = isCommitRule(next.rule) && !isNeeded(next) && passes++ >= passesMax;
+    const decision: Decision = isSkipped ? { kind: "unknown" } : decide(committed, next, stepsMax(next)!);
     settle(next, decision);
     if (decision.kind === "violated" && committed.txns > PART_MAX && decision.txns.length <= PART_MAX)
       refuteWith(decision.txns);

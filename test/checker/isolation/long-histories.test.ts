@@ -50,8 +50,20 @@ test("a level whose own search ran out of budget is decided by another one", () 
     levels: [strongest, ...weaker],
     known: new Map(),
     stepsMax: (level) => (level === strongest ? 1e8 : 0),
+    isNeeded: () => true,
+    passesMax: 0,
   });
   expect(weaker.map((level) => found.get(level)?.kind)).toEqual(["holds", "holds"]);
+});
+
+test("levels that nobody claims share a number of searches", () => {
+  const { committed } = observe(separateWrites(recordSnapshots(2, 30)));
+  const findUndecided = (passesMax: number) => {
+    const questions = { levels, known: new Map(), stepsMax: () => 1e8, isNeeded: () => false, passesMax };
+    return [...decideAll(committed, questions)].flatMap(([{ rule }, { kind }]) => (kind === "unknown" ? rule : []));
+  };
+  expect(findUndecided(10)).toEqual([]);
+  expect(new Set(findUndecided(0))).toEqual(new Set(["prefix", "parallel-snapshot", "snapshot", "serializable"]));
 });
 
 test.each([3, 20, 100])("seeing only a part of a transaction with %i writes is found", (size) => {
