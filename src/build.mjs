@@ -41,7 +41,8 @@ const ENTRY_POINTS = [
   "nemesis/network/links-worker",
   "src/cli/main",
   "src/cluster/guardian-process",
-  "src/experiment/simulation-worker",
+  "src/config/run-worker",
+  "src/experiment/worker",
   "src/index",
   "src/replica/main",
   "src/vitest",
@@ -103,6 +104,13 @@ if (process.argv.includes("--modules"))
     target: "node20",
     logLevel: "warning",
   });
+
+// The help of an option is part of its type. Editors show it as hover text only if it is a comment too.
+for (const file of listFiles("dist/src").filter((name) => name.endsWith(".d.ts"))) {
+  const text = readFileSync(fromRoot(file), "utf8");
+  const field = /(?<!\*\/\n)^( +)((?:readonly )?[\w"-]+: (?:import\("[^"]+"\)\.)?Option<"(.+?)", )/gm;
+  if (field.test(text)) writeFileSync(fromRoot(file), text.replaceAll(field, "$1/** $3 */\n$1$2"));
+}
 
 // The licenses of bundled packages require their text in every copy.
 const packages = [...bundled].flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? []);

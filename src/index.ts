@@ -7,7 +7,6 @@ export {
   type AttachConfig,
   type ClientProgram,
   type OperationOptions,
-  type ConfigurableDatabase,
   type HardwareFaultConfig,
   type ChangeBatch,
   type LockOptions,
@@ -15,32 +14,46 @@ export {
   type WatchOptions,
   type DatabaseClient,
   type DatabaseDefinition,
+  type DatabasePreset,
   defineDatabase,
-  type LaunchCommand,
   type Membership,
   DefiniteError,
-  type NodeSpec,
   type Promises,
   type Probe,
-  type ReadyCheck,
   runSteps,
   type TransactionAccess,
 } from "./definition/database.js";
+export type { LaunchCommand, NodeSpec, ReadyCheck } from "./cluster/launch.js";
 export type { Container } from "./definition/container.js";
 export type { LaunchTemplate, NodeDefinition } from "./definition/nodes.js";
 export type { Endpoint } from "./core/endpoint.js";
 export type { HttpRequest, HttpTemplate, ReplyPattern } from "./definition/http-template.js";
 export type { TxnStep } from "./workload/txn.js";
-export { defineConfig, type SuiteDefinition, type SuiteFlags, type TestDefinition } from "./suite/definition.js";
-export type { RunConfig } from "./config/config.js";
-export type { TestOptions } from "./config/run-options.js";
+export { defineConfig, type SuiteDefinition, type SuiteOptions, type TestDefinition } from "./config/suite.js";
+export type { RunConfig } from "./core/test-spec.js";
+export type { TestOptions } from "./config/options.js";
 export type { CustomOperation } from "./definition/database-client.js";
 export { UsageError } from "./core/usage-error.js";
-export type { RunObserver } from "./run/observer.js";
+export type { RunObserver } from "./core/observer.js";
 export type { RunResult } from "./run/run.js";
-export { runTest, type RunTestOptions } from "./spec/run-test.js";
-export { defineTest, type Test } from "./spec/test.js";
-export type { CustomWorkload } from "./workload/custom.js";
+export { runTest, type RunTestOptions } from "./config/run-test.js";
+export { defineTest, type Test } from "./config/test.js";
+export type { Workload } from "./workload/workload.js";
+export { workloads } from "./workload/presets.js";
+export { faults, type FaultSource } from "./config/faults.js";
+export type { Database } from "./core/database.js";
+export { setting } from "./option.js";
+export { reference } from "./reference/database.js";
+export { redis, valkey } from "./database/redis.js";
+export { etcd } from "./database/etcd.js";
+export { galera } from "./database/galera.js";
+export { mongodb } from "./database/mongodb.js";
+export { mysql } from "./database/mysql.js";
+export { nats } from "./database/nats.js";
+export { patroni } from "./database/patroni.js";
+export { postgres } from "./database/postgres.js";
+export { rabbitmq } from "./database/rabbitmq.js";
+export { zookeeper } from "./database/zookeeper.js";
 /** Generators of operations and their combinators, for workloads of your own. */
 export * as gen from "./workload/gen.js";
 export type { Op } from "./workload/generate-ops.js";

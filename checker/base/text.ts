@@ -62,3 +62,7 @@ export const formatRate = (perSecond: number): string =>
   `${perSecond >= 100 ? formatNumber(Math.round(perSecond)) : trimZero(perSecond.toFixed(1))}/s`;
 
 const trimZero = (digits: string): string => digits.replace(/\.0$/, "");
+
+/** The message for a value that an option does not accept. */
+export const invalidValue = (option: string, text: string, expected: string): string =>
+  `invalid value for ${option}: "${text}" (${expected})`;

@@ -44,6 +44,10 @@ const RENAMED: { readonly [name: string]: string } = {
   "strong-causal-cerone": "strong-causal",
 };
 
+/** The usual spelling of a level. */
+export type LevelName =
+  `${(typeof STRENGTHS)[number][1]}${(typeof RULES)[number]["name"]}` | "strict-serializable" | "causal";
+
 /** The weakest first. */
 export const LEVELS: readonly Level[] = RULES.flatMap(({ name, rule }) =>
   STRENGTHS.map(([order, prefix]) => ({ name: RENAMED[prefix + name] ?? prefix + name, rule, order })),

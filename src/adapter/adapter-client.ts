@@ -1,27 +1,26 @@
 /** Runs the operations of a test through the `DatabaseClient` of an external database, and maps its errors to completions. */
 
+import { errorMessage } from "../../checker/base/text.js";
 import type { Json } from "../../checker/history/event.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import { sleep } from "../../nemesis/timeout.js";
-import type { Invocation } from "../workload/generator.js";
-import type { LockRequest } from "../workload/lock.js";
-import { isReadOnlyTxn, type TxnMapping, type TxnStep } from "../workload/txn.js";
-import type { Client, Completion } from "../core/client.js";
+import type { Client, Completion, Exchange } from "../core/client.js";
+import { isNestedTooDeeply, NESTING_MAX } from "../core/nesting.js";
+import { type ErrorName, completionTypeOf } from "../core/outcome.js";
+import { hideSecrets } from "../core/secrets.js";
 import {
   type CustomOperation,
   type DatabaseClient,
   DefiniteError,
-  type Exchange,
   type LogEntry,
   type OperationOptions,
 } from "../definition/database-client.js";
-import { hideSecrets } from "../core/secrets.js";
-import { isNestedTooDeeply, NESTING_MAX } from "../core/nesting.js";
 import { runForeignCode } from "../definition/foreign-code.js";
-import { type ErrorName, completionTypeOf } from "../core/outcome.js";
-import { errorMessage } from "../../checker/base/text.js";
-import type { OperationKinds } from "../workload/custom.js";
+import type { Invocation } from "../workload/generator.js";
+import type { LockRequest } from "../workload/lock.js";
+import { isReadOnlyTxn, type TxnMapping, type TxnStep } from "../workload/txn.js";
+import type { OperationKinds } from "../workload/workload.js";
 
 export interface AdapterClientOptions {
   /** The only node that this client sends operations to. */

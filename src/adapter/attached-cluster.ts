@@ -5,18 +5,18 @@
 
 import { execFile } from "node:child_process";
 import { connect } from "node:net";
-import { type EndCommand, runAtEnd } from "../../nemesis/host/run-at-end.js";
-import { poll } from "../../nemesis/timeout.js";
-import { REAL_TIME, type System, type Target } from "../../nemesis/index.js";
 import { errorMessage } from "../../checker/base/text.js";
-import { withTimeout } from "../../nemesis/timeout.js";
+import { type EndCommand, runAtEnd } from "../../nemesis/host/run-at-end.js";
+import { REAL_TIME, type System, type Target } from "../../nemesis/index.js";
+import { poll, withTimeout } from "../../nemesis/timeout.js";
+import type { NodeAction } from "../cluster/launch.js";
+import { NodeStartError } from "../cluster/node.js";
 import type { Endpoint } from "../core/endpoint.js";
-import { type DatabaseDefinition, fillTemplate, type NamedAddress, type NodeAction } from "../definition/database.js";
-import { runForeignCode } from "../definition/foreign-code.js";
 import { hideSecrets } from "../core/secrets.js";
 import type { TestCluster } from "../core/test-cluster.js";
+import { type DatabaseDefinition, fillTemplate, type NamedAddress } from "../definition/database.js";
+import { runForeignCode } from "../definition/foreign-code.js";
 import { answersTrue, explainNotReady, ignoreLaterErrors, isReady } from "./node-program.js";
-import { NodeStartError } from "../cluster/node.js";
 
 const READY_TIMEOUT_MS = 3_000;
 const STATE_TIMEOUT_MS = 500;

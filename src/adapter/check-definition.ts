@@ -1,13 +1,13 @@
 /** Runs the preflight on a cluster that has just started, and decides whether the run goes on. */
 
 import type { NodeExit } from "../../checker/run/run-record.js";
+import type { StartContext } from "../core/database.js";
 import type { Endpoint } from "../core/endpoint.js";
+import type { TestCluster } from "../core/test-cluster.js";
 import type { DatabaseDefinition } from "../definition/database.js";
 import { findNodeAt } from "../definition/nodes.js";
-import type { TestCluster } from "../core/test-cluster.js";
-import type { ChosenDatabase } from "../config/external-test.js";
 import { PROBE_PREFIX } from "../run/await-replicas.js";
-import type { StartContext } from "../run/database.js";
+import type { ChosenDatabase } from "./configure.js";
 import { DefinitionError, type PreflightOptions, type PreflightResult, runPreflight } from "./preflight.js";
 
 export type ReachableCluster = TestCluster & { endpointOf(node: string): Endpoint };

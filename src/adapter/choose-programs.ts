@@ -1,19 +1,15 @@
 /** Which programs a test uses: those on PATH, in another directory (`--db-bin`), or of a container image (`--db-image`). */
 
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { existsSync, readdirSync, statSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { delimiter, dirname, join, resolve } from "node:path";
-import {
-  type ContainerImage,
-  DATA_VARIABLE,
-  exportImages,
-  openImage,
-  writeScript,
-} from "../definition/container-image.js";
+import { findExecutable } from "../../nemesis/host/run-program.js";
+import type { NodeSpec, LaunchCommand } from "../cluster/launch.js";
+import { type ContainerImage, DATA_VARIABLE, exportImages, openImage, writeScript } from "../definition/container-image.js";
 import { prepareContainers } from "../definition/container.js";
 import type { DatabaseDefinition } from "../definition/database.js";
+import { ProgramError, findProgram } from "../definition/installed-program.js";
 import { hasContainers, resolveLaunchCommand } from "../definition/nodes.js";
-import { ProgramError } from "../definition/installed-program.js";
-import { findExecutable } from "../../nemesis/host/run-program.js";
 
 export interface ChosenPrograms {
   /** Starts the chosen programs. */
@@ -100,4 +96,31 @@ function startFromImage(definition: DatabaseDefinition, image: ContainerImage): 
       return { ...launch, command: scripts.get(launch.command) ?? launch.command, env };
     },
   };
+}
+
+/** The files that the definition names: its programs, and arguments that may be files. */
+export function listProgramFiles(
+  { start, client, programs = [], files = [], bin }: DatabaseDefinition,
+  cwd: string,
+): readonly string[] {
+  const launch = typeof start === "function" ? askForCommand(start) : start;
+  const commands = [launch, typeof client === "object" ? client : null, ...programs].flatMap((one) => one ?? []);
+  const from = resolve(cwd, launch?.cwd ?? ".");
+  const named = commands.flatMap((one) => [
+    ...[one.command ?? "", ...(("args" in one && one.args) || [])].map((word) => resolve(from, word)),
+    (bin === undefined ? findProgram(one.command ?? "") : resolve(bin, one.command ?? "")) ?? "",
+  ]);
+  return [...named, ...files.map((file) => resolve(from, file))];
+}
+
+/** The function may write to the node's directory. */
+function askForCommand(start: (node: NodeSpec) => LaunchCommand): LaunchCommand | null {
+  const dataDir = mkdtempSync(join(tmpdir(), "kvtest-"));
+  try {
+    return start({ name: "n1", index: 0, host: "127.0.0.1", port: 1, dataDir, peers: [] });
+  } catch {
+    return null;
+  } finally {
+    rmSync(dataDir, { recursive: true, force: true });
+  }
 }

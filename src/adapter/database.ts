@@ -1,46 +1,110 @@
 /** The `Database` of a definition: one that kvtest knows, or a user's. kvtest starts it, or attaches to a running cluster. */
 
-import { guaranteeAll, type Guarantees } from "../config/guarantees.js";
-import type { Choices } from "../config/option.js";
+import { describePlacement } from "../cluster/cluster.js";
+import { findPreloadConflict } from "../cluster/fault-support.js";
+import { listMissing } from "../cluster/packages.js";
+import type {
+  Choices,
+  ClusterClients,
+  Database,
+  StartContext,
+  StartedDatabase,
+  ConfiguredDatabase,
+} from "../core/database.js";
+import { guaranteeAll, type Guarantees } from "../core/guarantees.js";
+import { UsageError } from "../core/usage-error.js";
+import { createDatabaseClient, type DatabaseDefinition, listOperations } from "../definition/database.js";
+import { readVersion, ProgramError } from "../definition/installed-program.js";
 import { AdapterClient } from "./adapter-client.js";
-import { type ChosenPrograms, choosePrograms } from "./choose-programs.js";
-import { createDatabaseClient, type DatabaseDefinition, supportsOperation } from "../definition/database.js";
-import { readVersion } from "../definition/installed-program.js";
 import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
-import { DEFAULT_EXTERNAL_NETWORK } from "../cluster/private-network.js";
-import { type ChosenDatabase, parseTestFlags } from "../config/external-test.js";
-import type { ClusterClients, Database, StartContext, StartedDatabase } from "../run/database.js";
-import { describePlacement } from "../run/placement.js";
 import { checkDefinition, findEndpoint, type ReachableCluster } from "./check-definition.js";
+import { type ChosenPrograms, choosePrograms, exportChoices, listProgramFiles } from "./choose-programs.js";
+import { startExternalCluster } from "./cluster.js";
+import {
+  type ChosenDatabase,
+  type DefinitionSource,
+  applySettings,
+  placeNodes,
+  describeDefinitionSupport,
+  describePromises,
+  describeHardware,
+} from "./configure.js";
 import { routeClients } from "./routing.js";
 import { addSubscribers } from "./subscribers.js";
-import { startExternalCluster } from "./cluster.js";
 
-/** `cwd`: where nodes and client programs start, unless the definition says otherwise. */
-export function createExternalDatabase(chosen: ChosenDatabase, cwd: string): Database {
-  const { name } = chosen.definition;
-  let programs: Promise<ChosenPrograms> | null = null;
-  const findPrograms = (): Promise<ChosenPrograms> => (programs ??= choosePrograms(chosen.definition));
+export function createDatabase(source: DefinitionSource, name: string): Database {
+  const options = typeof source.definition === "function" ? source.definition.options : {};
+  const meanings = Object.fromEntries(
+    Object.entries(options).map(([setting, { description = "" }]) => [`set ${setting}`, { unit: description }]),
+  );
   return {
     name,
-    programs: { definition: chosen.definition, cwd },
-    plan: (flags, freshSeed) => parseTestFlags(flags, chosen, freshSeed),
-    guarantees: () => listPromises(chosen),
-    listChoices: () => [listOffered(chosen.definition)],
-    tolerance: () => chosen.definition.campaign ?? {},
-    async describe(test) {
-      const { definition, image } = await findPrograms();
-      const version = definition.version === undefined ? null : await readVersion(definition.version);
-      const settings = Object.entries(chosen.settings ?? {}).map((setting) => setting.join("="));
-      const info = { name, version, settings, logs: "failures", hasOwnClient: chosen.isBuiltIn } as const;
-      if (test.protocol.mode !== "external") throw new Error(`a test of the reference store cannot run on ${name}`);
-      // A repeated run may have had others.
-      const { image: _, imageId: __, ...protocol } = test.protocol;
-      const source = image === null ? {} : { image: image.name, imageId: image.id };
-      return { test: { network: DEFAULT_EXTERNAL_NETWORK, ...test, protocol: { ...protocol, ...source } }, info };
+    takesAnySetting: typeof source.definition !== "function",
+    configure(settings, placement, problems) {
+      const chosen = applySettings(source, settings, placement, problems);
+      return chosen && configure(chosen, placeNodes(chosen.definition, placement, problems), meanings);
     },
-    usesKeyPrefix: true,
-    removeKeys: (prefix) => removeOwnKeys(chosen.definition, prefix),
+    listChoices(settings) {
+      const chosen = applySettings(source, settings, {}, []);
+      return chosen === null ? [] : [listOffered(chosen.definition)];
+    },
+  };
+}
+
+/** A database that has a definition, for `kvtest doctor` and `kvtest init`. */
+export type DefinedDatabase = ConfiguredDatabase & { readonly chosen: ChosenDatabase };
+
+function configure(
+  chosen: ChosenDatabase,
+  placed: Pick<ConfiguredDatabase, "nodes" | "network">,
+  meanings: Guarantees["meanings"],
+): DefinedDatabase {
+  const { definition: written, settings, isBuiltIn, cwd } = chosen;
+  const { name, image, bin, attach, run: { nodes: _, network: __, ...defaults } = {} } = written;
+  let programs: Promise<ChosenPrograms> | null = null;
+  const findPrograms = (say?: (text: string) => void): Promise<ChosenPrograms> =>
+    (programs ??= choosePrograms(written, say));
+  return {
+    chosen,
+    ...placed,
+    info: {
+      name,
+      isBuiltIn,
+      version: null,
+      settings,
+      description: Object.entries(settings).map((setting) => setting.join("=")),
+      ...(image !== undefined && bin === undefined && { image }),
+      ...(attach && { isAttached: true }),
+      logs: "failures",
+      hasOwnClient: isBuiltIn,
+    },
+    support: describeDefinitionSupport(written, placed),
+    promises: describePromises(written, placed.nodes),
+    defaults,
+    campaign: written.campaign ?? {},
+    guarantees: () => ({ meanings, ...listPromises(chosen) }),
+    findProblems: ({ nemesis }) =>
+      describeHardware(written).disk === "libfiu" ? findPreloadConflict(nemesis.faults) : [],
+    async prepare(say) {
+      const refuse = (problems: readonly string[]) => new UsageError("this machine cannot run the test:", problems);
+      for (const note of written.notes ?? []) say(note);
+      // Another test may have changed PATH since the last call.
+      programs = null;
+      const found = await findPrograms(say).catch((error: unknown) => {
+        throw error instanceof ProgramError ? refuse([error.message]) : error;
+      });
+      for (const note of found.notes ?? []) say(note);
+      const missing = listMissing({
+        programs: placed.network === "hosts" ? [] : written.programs,
+        packages: written.packages,
+      });
+      if (missing.length > 0) throw refuse(missing);
+      const { version: command } = found.definition;
+      const version = command === undefined ? null : await readVersion(command);
+      return { info: { version, ...(found.image && { imageId: found.image.id }) }, env: exportChoices() };
+    },
+    listFiles: () => listProgramFiles(written, cwd),
+    removeKeys: (prefix) => removeOwnKeys(written, prefix),
     async start(context) {
       const { definition } = await findPrograms();
       const { nodes, seed } = context.test;
@@ -54,7 +118,7 @@ export function createExternalDatabase(chosen: ChosenDatabase, cwd: string): Dat
           })
         : AttachedCluster.open(nodes, definition));
       try {
-        return await connectClients(cluster, { chosen: { ...chosen, definition }, cwd }, context);
+        return await connectClients(cluster, { ...chosen, definition }, context);
       } catch (error) {
         await cluster.stop();
         throw error;
@@ -66,16 +130,16 @@ export function createExternalDatabase(chosen: ChosenDatabase, cwd: string): Dat
 /** Runs the preflight on a cluster that is ready, and makes its clients. They wait in its time. @throws DefinitionError */
 export async function connectClients(
   cluster: ReachableCluster,
-  { chosen, cwd }: { readonly chosen: ChosenDatabase; readonly cwd: string },
+  chosen: ChosenDatabase,
   context: StartContext,
 ): Promise<StartedDatabase> {
-  const { definition } = chosen;
+  const { definition, cwd } = chosen;
   const { time } = cluster;
   const { writers, unreadable, exits } = await checkDefinition(cluster, chosen, context);
   const direct = { ...describeClients(context, cluster, { definition, cwd }), unreadable };
   const { test, keyPrefix } = context;
   const clients = routeClients(direct, { definition, test, writers, time });
-  if (test.workload.name !== "watch") return { cluster, exits, clients };
+  if (test.workload.check?.name !== "watch") return { cluster, exits, clients };
   const open = (node: string) => createDatabaseClient(definition, cluster.endpointOf(node), cwd);
   return { cluster, exits, clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs, time }) };
 }
@@ -117,7 +181,7 @@ function describeClients(
         timeoutMs: test.timeoutMs,
         time: cluster.time,
         mapping,
-        operations: test.workload.name === "custom" ? test.workload.operations : undefined,
+        operations: test.workload.operations,
         keyPrefix,
         onExchange,
         onUncaught: (message) => {
@@ -126,8 +190,7 @@ function describeClients(
           reported.add(error);
         },
       }),
-    hasCas: supportsOperation(definition, "cas"),
-    state: supportsOperation(definition, "dump") ? "dump" : "keys",
+    state: listOperations(definition).includes("dump") ? "dump" : "keys",
     replicas: null,
   };
 }

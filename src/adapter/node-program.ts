@@ -3,26 +3,21 @@
 import { get } from "node:http";
 import { connect } from "node:net";
 import { errorMessage } from "../../checker/base/text.js";
-import type { Address, Endpoint } from "../core/endpoint.js";
-import {
-  type DatabaseDefinition,
-  type Membership,
-  type NamedAddress,
-  type NodeSpec,
-  type ReadyCheck,
-  isLeaderFoundByWrites,
-  OWN_PREFIX,
-} from "../definition/database.js";
-import { createHttpClient } from "../definition/http-client.js";
-import { resolveLaunchCommand, resolveNode } from "../definition/nodes.js";
-import { runForeignCode } from "../definition/foreign-code.js";
-import { findFreePorts } from "../cluster/free-ports.js";
-import { openExternalHardware } from "../cluster/external-hardware.js";
 import { type FaultKind, REAL_TIME } from "../../nemesis/index.js";
 import { poll } from "../../nemesis/timeout.js";
+import { openExternalHardware } from "../cluster/external-hardware.js";
+import { findFreePorts } from "../cluster/free-ports.js";
+import type { NodeSpec, ReadyCheck } from "../cluster/launch.js";
 import type { NodeProgram, RunningNode } from "../cluster/node-program.js";
-import type { HttpTemplate } from "../definition/http-template.js";
+import { OWN_PREFIX } from "../core/client.js";
+import type { Address, Endpoint } from "../core/endpoint.js";
 import { addSecrets } from "../core/secrets.js";
+import { type DatabaseDefinition, type Membership, type NamedAddress, isLeaderFoundByWrites } from "../definition/database.js";
+import { runForeignCode } from "../definition/foreign-code.js";
+import { createHttpClient } from "../definition/http-client.js";
+import type { HttpTemplate } from "../definition/http-template.js";
+import { resolveLaunchCommand, resolveNode } from "../definition/nodes.js";
+import { compileProbes } from "../definition/probe.js";
 
 const READY_TIMEOUT_MS = 15_000;
 const FORMED_REQUEST_TIMEOUT_MS = 3_000;
@@ -56,7 +51,8 @@ export function createExternalProgram({
   faultKinds,
   addresses,
 }: ExternalProgramOptions): NodeProgram {
-  const { leader, formed, prepare, maintain, membership, hardware: config = {} } = database;
+  const { leader, formed, prepare, maintain, membership } = database;
+  const config = compileProbes(database.hardware);
   // Images are untrusted.
   const withoutRoot = database.closed !== undefined || (database.image !== undefined && database.bin === undefined);
   /** By node that has joined again: the members at that time. */

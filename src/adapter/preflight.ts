@@ -9,27 +9,20 @@ import { isObject, type Json, sameJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { Time } from "../../nemesis/time.js";
 import { sleep } from "../../nemesis/timeout.js";
+import type { Exchange } from "../core/client.js";
 import type { Endpoint } from "../core/endpoint.js";
-import { type DatabaseDefinition, DefiniteError, type OperationOptions } from "../definition/database.js";
-import type { Exchange } from "../definition/database-client.js";
-import { createHttpClient, type FindEndpoint, type HttpClient } from "../definition/http-client.js";
-import {
-  formatExchange,
-  type HttpTemplate,
-  isOk,
-  isSuccess,
-  type ParsedReply,
-  parseReply,
-  shorten,
-} from "../definition/http-template.js";
-import type { DatabaseSource } from "../config/external-test.js";
+import { formatExchange, shorten } from "../core/exchange-text.js";
 import { UsageError } from "../core/usage-error.js";
+import { type DatabaseDefinition, DefiniteError, type OperationOptions } from "../definition/database.js";
+import { createHttpClient, type FindEndpoint, type HttpClient } from "../definition/http-client.js";
+import { type HttpTemplate, isOk, isSuccess, type ParsedReply, parseReply } from "../definition/http-template.js";
+import type { DefinitionSource } from "./configure.js";
 import { describeAbsence, findTemplateMistake, findValue, listWriteVariants, type Mistake } from "./corrections.js";
 
 export class DefinitionError extends UsageError {
   readonly mistake: Mistake;
 
-  constructor(name: string, mistake: Mistake, locate?: DatabaseSource["locate"]) {
+  constructor(name: string, mistake: Mistake, locate?: DefinitionSource["locate"]) {
     const { field, problem, evidence = [], correction, advice } = mistake;
     const value = stringify(correction, { collectionStyle: "flow", lineWidth: 0 })?.trim();
     const change = correction === "" ? `remove ${field.at(-1)}` : `use ${field.at(-1)}: ${value}`;

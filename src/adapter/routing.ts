@@ -3,17 +3,17 @@
 import { effectsOf } from "../../checker/run/vacuity.js";
 import type { Time } from "../../nemesis/time.js";
 import type { Client, Completion } from "../core/client.js";
-import { type DatabaseDefinition, supportsOperation } from "../definition/database.js";
-import type { TestConfig } from "../config/config.js";
+import type { ClusterClients } from "../core/database.js";
+import type { TestSpec } from "../core/test-spec.js";
+import { type DatabaseDefinition, listOperations } from "../definition/database.js";
 import { PROBE_PREFIX } from "../run/await-replicas.js";
-import type { ClusterClients } from "../run/database.js";
 import type { Invocation } from "../workload/generator.js";
 import { microOpMapping } from "../workload/micro-ops.js";
 import { isReadOnlyTxn, type TxnMapping } from "../workload/txn.js";
 
 interface RoutingOptions {
   readonly definition: DatabaseDefinition;
-  readonly test: TestConfig;
+  readonly test: TestSpec;
   /** The nodes that accepted writes in the preflight; null: there was none. */
   readonly writers: readonly string[] | null;
   readonly time: Time;
@@ -30,7 +30,7 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
     routeByProbes(homes, { first: writers ?? [], time }, async (node) => {
       const key = `${PROBE_PREFIX}R${homes.indexOf(node)}`;
       const value = f === "write" ? 1 : null;
-      const isTxn = !supportsOperation(definition, f);
+      const isTxn = !listOperations(definition).includes(f);
       const op = isTxn ? { f: "txn", key: null, value: [[f[0]!, key, value]] } : { f, key, value };
       const client = open(node, isTxn ? microOpMapping : null);
       return (await client.invoke({ ...op, process: -1, time: 0 }).finally(() => client.close())).type === "ok";
@@ -38,7 +38,7 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
   const routeWrite = writeNodes === "leader" ? follow("write") : routeAmong(writeNodes, test.nodes);
   const routeRead: Route = clientNodes === "leader" ? follow("read") : (home) => home;
   const isRead = ({ f, value }: Invocation, mapping: TxnMapping | null): boolean => {
-    if (test.workload.name === "custom") return test.workload.operations[f] === "read";
+    if (test.workload.operations !== undefined) return test.workload.operations[f] === "read";
     return mapping === null ? !effectsOf(f, value).writes : isReadOnlyTxn(mapping.steps(f, value));
   };
   return {

@@ -2,25 +2,25 @@
 
 import { join } from "node:path";
 import { checkHistory, type CheckOptions, HistoryError, selectOperations } from "../../checker/check-history.js";
+import { checkLinearizable } from "../../checker/check-linearizable.js";
 import type { History } from "../../checker/history/operation.js";
 import { translateWorkloadName } from "../../checker/history/jepsen.js";
 import { FORMATS, type ReadHistory } from "../../checker/history/reader.js";
-import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
+import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { Verdict } from "../../checker/verdict.js";
 import type { BankOptions } from "../../checker/workload/bank.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
-import { checkLinearizable } from "../../checker/check-linearizable.js";
+import { readExpected } from "../core/expectation.js";
+import type { FaultSchedule, RunConfig } from "../core/test-spec.js";
+import { UsageError } from "../core/usage-error.js";
 import { RUN_FILES } from "../run/files.js";
 import { readHistoryFile } from "../run/history-file.js";
-import type { FaultSchedule, RunConfig } from "../config/config.js";
 import { createJudgeOptions, listRecordedCheckers, requiredModels } from "../run/judge-options.js";
-import { type CheckCommandOptions, readCheckOptions, type Warn, type CheckFlags } from "./options.js";
-import { describeOperations, type Input, onlyKeys, refusal, refuseOperations, refuseTransactions } from "./input.js";
-import { CHECKABLE_NAMES, type CheckSubject, parseCheckSubject } from "./subject.js";
 import { createLimitChecker } from "../run/limits.js";
-import { readExpected } from "../config/expectation.js";
-import { UsageError } from "../core/usage-error.js";
+import { describeOperations, type Input, onlyKeys, refusal, refuseOperations, refuseTransactions } from "./input.js";
+import { type CheckCommandOptions, readCheckOptions, type Warn, type CheckFlags } from "./options.js";
+import { CHECKABLE_NAMES, type CheckSubject, parseCheckSubject } from "./subject.js";
 
 export interface CheckResult {
   readonly config: RunConfig | null;
@@ -75,7 +75,7 @@ async function checkLoaded(path: string, options: CheckCommandOptions, flags: Ch
 
 function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions, flags: CheckFlags): CheckResult {
   const { run, search, keys } = options;
-  if (run?.config.workload.name === "custom" && flags.model === undefined && flags.workload === undefined) {
+  if (run?.config.workload.check === null && flags.model === undefined && flags.workload === undefined) {
     const { history } = read;
     const config =
       flags.expect === undefined
@@ -93,7 +93,7 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
   const { workload, consistency, claims: expected, limits } = subjectIn(read, options, flags);
   const selection = { keys: keys ?? undefined, initial: options.initial ?? undefined };
   if (keys !== null) onlyKeys(read.history, keys);
-  const claims = expected ?? (run?.config.workload.name === "custom" ? undefined : run?.config.claims);
+  const claims = expected ?? (run?.config.workload.check === null ? undefined : run?.config.claims);
   // A linearizable history also satisfies the weaker models.
   const decides =
     flags.onlyClaims !== true || (claims?.some((claim) => ["linearizable", "consistency"].includes(claim)) ?? true);
@@ -110,7 +110,7 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
           convergesIfReadable: expected === null,
           unpromised: expected === null ? run.config.unpromised : undefined,
           trustClient: run.config.database.hasOwnClient,
-          availability: run.config.maelstrom?.availability ?? undefined,
+          availability: run.config.database.availability,
         };
   const { history, verdict, notes } = checkHistory(read, {
     ...ofRun,

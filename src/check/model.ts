@@ -1,12 +1,11 @@
 /** `--model`: the name of a built-in model, or a file that exports one. */
 
 import { existsSync } from "node:fs";
-import { errorMessage } from "../../checker/base/text.js";
+import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import type { Model } from "../../checker/model/model.js";
 import { MODEL_NAMES, type ModelName } from "../../checker/model/models.js";
 import { defineModel, type ModelSpec } from "../../checker/model/user.js";
-import { invalidValue } from "../config/invalid-value.js";
-import { importUserModule } from "../spec/user-module.js";
+import { importUserModule } from "../core/user-module.js";
 
 type ModelFlags = { readonly model?: string; readonly initial?: string };
 

@@ -1,20 +1,19 @@
 /** Validates the flags of `kvtest check` before anything is read or checked, and reports all problems. */
 
-import { invalidValue } from "../config/invalid-value.js";
-import { readExpected } from "../config/expectation.js";
 import { existsSync, readFileSync } from "node:fs";
+import { invalidValue, errorMessage } from "../../checker/base/text.js";
+import type { LinearizableOptions } from "../../checker/check-linearizable.js";
 import type { Json } from "../../checker/history/event.js";
 import { type Initial, parseInitial } from "../../checker/history/initial.js";
 import { parseMapping, type RecordFunction } from "../../checker/history/mapping.js";
 import type { ReadOptions } from "../../checker/history/reader.js";
-import { errorMessage } from "../../checker/base/text.js";
-import type { LinearizableOptions } from "../../checker/check-linearizable.js";
-import { importUserModule } from "../spec/user-module.js";
-import { isRunDirectory } from "../run/history-file.js";
-import type { FaultSchedule, RunConfig } from "../config/config.js";
-import { type CheckSubject, type SubjectFlags, parseCheckSubject } from "./subject.js";
-import { readModel } from "./model.js";
+import { readExpected } from "../core/expectation.js";
+import type { FaultSchedule, RunConfig } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
+import { importUserModule } from "../core/user-module.js";
+import { isRunDirectory } from "../run/history-file.js";
+import { readModel } from "./model.js";
+import { type CheckSubject, type SubjectFlags, parseCheckSubject } from "./subject.js";
 
 export interface CheckFlags extends SubjectFlags {
   readonly json?: boolean;

@@ -1,16 +1,21 @@
 /** Determines the workload and the claimed consistency models for `kvtest check`. */
 
-import { invalidValue } from "../config/invalid-value.js";
+import { invalidValue } from "../../checker/base/text.js";
 import { CONSISTENCY_NAMES, parseConsistencyName } from "../../checker/consistency/models.js";
 import { levelProblems } from "../../checker/isolation/levels.js";
-import type { CheckableWorkload } from "../../checker/workload/workload.js";
-import type { RunConfig } from "../config/config.js";
 import type { ClaimName } from "../../checker/judge.js";
-import { readExpected } from "../config/expectation.js";
 import { DELIVERIES } from "../../checker/workload/total-queue.js";
-import { isRegister, MAELSTROM_ONLY_WORKLOADS, toCheckableWorkload, WORKLOAD_NAMES } from "../workload/workload.js";
+import { type CheckableWorkload, WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
+import { readExpected } from "../core/expectation.js";
+import { type RunConfig, isRegister } from "../core/test-spec.js";
 
-export const CHECKABLE_NAMES = [...WORKLOAD_NAMES, ...MAELSTROM_ONLY_WORKLOADS];
+export const CHECKABLE_NAMES: readonly CheckableWorkload["name"][] = [
+  "register",
+  "unique-register",
+  "list-append",
+  "rw-register",
+  ...WORKLOAD_CHECKERS.filter((name) => name !== "isolation"),
+];
 
 export interface SubjectFlags {
   readonly workload?: string;
@@ -49,8 +54,8 @@ export function parseCheckSubject(
   problems: string[],
 ): CheckSubject {
   const before = problems.length;
-  const recorded = config?.workload.name === "custom" ? undefined : config?.workload;
-  const own = recorded === undefined ? detected : isRegister(recorded) ? null : toCheckableWorkload(recorded);
+  const recorded = config?.workload.check ?? undefined;
+  const own = recorded === undefined ? detected : isRegister({ check: recorded }) ? null : recorded;
   const name = CHECKABLE_NAMES.find((one) => one === flags.workload) ?? own?.name ?? recorded?.name ?? "register";
   if (flags.workload !== undefined && name !== flags.workload) {
     problems.push(invalidValue("--workload", flags.workload, `expected one of ${CHECKABLE_NAMES.join(", ")}`));

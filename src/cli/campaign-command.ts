@@ -5,39 +5,41 @@ import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { Command } from "commander";
 import { formatCount } from "../../checker/base/text.js";
-import { writeFileAtomically, formatRunId } from "../run/archive.js";
-import { duration, integer, parseValue, PERCENT } from "../config/option.js";
-import { type CampaignRun, type CampaignTest, runShard } from "../experiment/campaign.js";
+import type { LoadedTest } from "../config/load.js";
+import { requirePlan, withOptions, replanTest } from "../config/plan.js";
+import { findSuiteFile, SUITE_FILES } from "../config/read-file.js";
+import { requireResourcesOfAll } from "../config/requirements.js";
+import { loadSuite, formatSuiteCommand } from "../config/suite.js";
+import type { ConfiguredDatabase } from "../core/database.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import { readVersionOfKvtest } from "../core/version.js";
 import type { Shard } from "../experiment/campaign-file.js";
 import { formatCampaign, formatProgress, renderCampaign } from "../experiment/campaign-page.js";
 import { judgeCampaign, listKnownFailures } from "../experiment/campaign-report.js";
-import { combineSettings, formatSetting, selectDatabase, type Setting, toArguments } from "../experiment/settings.js";
-import { drawTest } from "../experiment/draw-test.js";
-import { findSuiteFile, SUITE_FILES } from "../spec/config-file.js";
-import { loadSuite } from "../suite/load.js";
+import { judgeShard, mergeResults, readKnown } from "../experiment/campaign-results.js";
 import { readShard } from "../experiment/campaign-shard.js";
-import { exitCodeOf, UsageError } from "./exit.js";
-import { resolveFaultSchedule } from "../spec/faults.js";
+import { type CampaignRun, type CampaignTest, runShard } from "../experiment/campaign.js";
+import { drawTest } from "../experiment/draw-test.js";
+import { readProgramState } from "../experiment/program-state.js";
 import {
-  type Databases,
-  addSweptOptions,
+  combineSettings,
+  formatSetting,
+  type Setting,
   SWEPT_OPTIONS,
   loadDatabases,
-  parseSetting,
   readAxes,
-  type RunFlagValues,
-} from "./many-settings.js";
+  formatArguments,
+} from "../experiment/settings.js";
+import { duration, integer, parseValue, PERCENT, type Given } from "../option.js";
+import { REFERENCE } from "../reference/database.js";
+import { writeFileAtomically, formatRunId } from "../run/create-run.js";
+import { exitCodeOf, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";
-import { readProgramState } from "../experiment/program-state.js";
-import type { Database } from "../run/database.js";
-import { hasCustomParts, REFERENCE_SOURCE } from "../spec/test.js";
-import { quoteArgument } from "../core/quote-argument.js";
 import { relativePath } from "./progress-text.js";
-import { requireResources } from "./requirements.js";
 import { handleShutdown } from "./signals.js";
-import { judgeShard, mergeResults, readKnown } from "../experiment/campaign-results.js";
+import { addHiddenOptions } from "./test-options.js";
 
-interface Flags extends RunFlagValues {
+interface Flags extends Given {
   readonly for?: string;
   readonly runs?: string;
   readonly shard?: string;
@@ -56,7 +58,7 @@ const DEFAULT_TIME = "10m";
 /** Percent. Some drawn tests have a fault without effect, or a history that takes too long to check. */
 const DRAWN_UNKNOWN_MAX = "25";
 
-export function campaignCommand(version: string): Command {
+export function campaignCommand(): Command {
   const command = new Command()
     .argument(
       "[suite]",
@@ -78,7 +80,7 @@ export function campaignCommand(version: string): Command {
     .option("--out <dir>", "directory for the results; the same command continues them")
     .option("--json", "print the results as JSON")
     .option("--quiet", "print no progress");
-  return addSweptOptions(command)
+  return addHiddenOptions(command, SWEPT_OPTIONS)
     .addHelpText(
       "after",
       `
@@ -109,12 +111,12 @@ Exit codes: 0 every shard finished and no violation was found, 1 a run is invali
       }
       const isDrawn = suite === undefined && (givenRunFlags(command).length > 0 || findSuiteFile(".") === null);
       if (isDrawn) await addProjectDatabase(command);
-      process.exitCode = await run({ suite, isDrawn }, command.opts(), givenRunFlags(command), version);
+      process.exitCode = await run({ suite, isDrawn }, command.opts(), givenRunFlags(command));
     });
 }
 
 const parseUnknownMax = (text: string, problems: string[]): number =>
-  parseValue("--allow-unknown", text, PERCENT, problems);
+  parseValue("--allow-unknown", text, PERCENT, problems) ?? 0;
 
 /** The options of `kvtest run` on the command line. */
 const givenRunFlags = (command: Command): readonly string[] =>
@@ -124,19 +126,15 @@ async function run(
   { suite, isDrawn }: { readonly suite: string | undefined; readonly isDrawn: boolean },
   flags: Flags,
   given: readonly string[],
-  version: string,
 ): Promise<number> {
   const problems: string[] = [];
   const shard = readShard(flags.shard, process.env, problems);
-  const seed = parseValue("--seed", flags.seed, integer({ min: 0, max: 2 ** 32 - 1 }), problems);
-  const runs =
-    flags.runs === undefined ? null : parseValue("--runs", flags.runs, integer({ min: 1, max: 1e9 }), problems);
+  const seed = parseValue("--seed", flags.seed, integer({ min: 0, max: 2 ** 32 - 1 }), problems) ?? 0;
+  const runs = parseValue("--runs", flags.runs, integer({ min: 1, max: 1e9 }), problems) ?? null;
   const time = flags.for ?? (runs === null ? DEFAULT_TIME : undefined);
-  const forMs =
-    time === undefined ? null : parseValue("--for", time, duration({ min: 1, max: 30 * 86_400 }, "s"), problems);
+  const forMs = parseValue("--for", time, duration({ min: 1, max: 30 * 86_400 }, "s"), problems) ?? null;
   const cores = availableParallelism();
-  const jobs =
-    flags.jobs === undefined ? cores : parseValue("--jobs", flags.jobs, integer({ min: 1, max: 256 }), problems);
+  const jobs = parseValue("--jobs", flags.jobs, integer({ min: 1, max: 256 }), problems) ?? cores;
   const known = flags.known === undefined ? [] : readKnown(flags.known, problems);
   const unknownMax = parseUnknownMax(flags.allowUnknown ?? (isDrawn ? DRAWN_UNKNOWN_MAX : "0"), problems);
   if (shard.count > 1 && flags.html !== undefined)
@@ -146,7 +144,7 @@ async function run(
   if (shard.count > 1 && flags.out === undefined)
     problems.push(`shard ${shard.index + 1} of ${shard.count} needs --out, a directory that --merge finds later`);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
-  const { tests, databases, file } = isDrawn ? await readSettings(flags, given, seed) : await readSuite(suite);
+  const { tests, databases, file } = isDrawn ? await readSettings(flags, seed) : await readSuite(suite);
   const foreign = new Set(known.map(({ test }) => test).filter((test) => !tests.some(({ name }) => name === test)));
   if (foreign.size > 0)
     throw new UsageError(
@@ -167,7 +165,7 @@ async function run(
       header: {
         format: 4,
         kind: "shard",
-        version,
+        version: readVersionOfKvtest(),
         program: readProgramState(databases, file),
         startedAt: startedAt.toISOString(),
         shard,
@@ -223,106 +221,77 @@ const describeStart = (
 
 interface CampaignSubject {
   readonly tests: readonly CampaignTest[];
-  readonly databases: readonly NonNullable<Database["programs"]>[];
+  readonly databases: readonly ConfiguredDatabase[];
   /** The suite; null: the tests come from options. */
   readonly file: string | null;
 }
 
+const say = (text: string): void => void process.stderr.write(`${text}\n`);
+
 async function readSuite(given: string | undefined): Promise<CampaignSubject> {
-  const loaded = await loadSuite(given, 0);
-  if (!loaded.ok) throw new UsageError(loaded.what, loaded.problems);
-  const { suite, file, cwd } = loaded.loaded;
-  await requireResources(
-    suite.tests.map(({ test }) => test),
-    { runsHere: false },
+  const { file, tests: all } = await loadSuite(given, 0);
+  await requireResourcesOfAll(
+    all.map(({ planned }) => planned),
+    say,
   );
-  const problems: string[] = [];
-  const tests = suite.tests.map((one): CampaignTest => {
-    const { name, test, faults, expected, allowVacuous } = one;
-    const plan = (seed: number) => resolveFaultSchedule({ ...test, seed }, faults, cwd);
-    const first = plan(0);
-    if (!first.ok) problems.push(...first.problems.map((problem) => `${name}: ${problem}`));
-    const args = ["ci", file, "--only", name, "--retries", "0"];
-    // Functions cannot be sent to the workers that simulate.
-    const simulated = test.simulated === true && !hasCustomParts(test);
+  const tests = all.map(({ name, planned, expected }): CampaignTest => {
+    const suite = { file, test: name };
+    const command = `${formatSuiteCommand(suite)} --retries 0`;
     return {
       name,
       expected,
-      allowVacuous,
-      simulated,
+      simulated: planned.test.simulated === true,
       drawn: false,
-      command: formatCommand(args),
-      plan: (seed) => {
-        const seeded = [...args, "--seed", String(seed)];
-        return { args: seeded, command: formatCommand(seeded), simulation: simulated ? requirePlan(plan(seed)) : null };
-      },
+      command,
+      plan: (seed) => ({
+        test: requirePlan(withOptions(planned.loaded, { seed })),
+        command: `${command} --seed ${seed}`,
+        suite,
+      }),
     };
   });
-  if (problems.length > 0) throw new UsageError("cannot run these tests:", problems);
-  const databases = suite.tests.flatMap(({ code }) => code.database.programs ?? []);
-  return { tests, databases, file };
+  return { tests, databases: all.map(({ planned }) => planned.database), file };
 }
 
-function requirePlan(planned: ReturnType<typeof resolveFaultSchedule>) {
-  if (planned.ok) return planned.value;
-  throw new UsageError("invalid faults:", planned.problems);
-}
-
-const formatCommand = (args: readonly string[]): string => ["npx kvtest", ...args.map(quoteArgument)].join(" ");
-
-async function readSettings(flags: Flags, given: readonly string[], seed: number): Promise<CampaignSubject> {
+async function readSettings(flags: Flags, seed: number): Promise<CampaignSubject> {
   const problems: string[] = [];
-  const { axes, fixed } = readAxes(Object.fromEntries(given.map((name) => [name, flags[name]])), problems);
-  const settings = combineSettings(axes).map((own) => ({ own, setting: { ...fixed, ...own } }));
+  const { axes, fixed } = readAxes(flags, problems);
+  const settings = combineSettings(axes).map((own) => ({ own, setting: { db: REFERENCE, ...fixed, ...own } }));
   const databases = await loadDatabases(settings.map(({ setting }) => setting));
   const firsts = settings.flatMap(({ setting }) => {
-    const drawn = drawTest(databases.get(setting["db"] ?? "") ?? REFERENCE_SOURCE, setting, seed);
-    const planned = drawn.ok ? parseSetting(databases, drawn.value.setting, seed) : drawn;
-    if (!planned.ok) problems.push(...planned.problems);
-    return planned.ok ? planned.value : [];
+    const drawn = drawTest(databases.get(setting.db)!, setting, seed);
+    if (!drawn.ok) problems.push(...drawn.problems);
+    return drawn.ok ? drawn.value.planned : [];
   });
   if (problems.length > 0) throw new UsageError("invalid options:", [...new Set(problems)]);
-  const demands = firsts.map(({ test, code, flags: { hosts } }) => ({
-    ...test,
-    hosts,
-    database: code.database.programs?.definition,
-  }));
-  await requireResources(demands, { runsHere: false });
+  await requireResourcesOfAll(firsts, say);
   const tests = settings.map(({ own, setting }, i): CampaignTest => {
     // Each setting has one, or else there was a problem.
-    const { test, code } = firsts[i]!;
-    const simulated = test.simulated === true && !hasCustomParts(test);
+    const { database, simulated } = firsts[i]!.test;
     return {
-      name: axes.length === 0 ? code.database.name : formatSetting(own),
+      name: axes.length > 0 ? formatSetting(own) : database.name === REFERENCE ? "the reference store" : database.name,
       expected: "valid",
-      allowVacuous: setting["allowVacuous"] !== undefined,
-      simulated,
+      simulated: simulated === true,
       drawn: true,
-      command: formatCommand(["run", ...toArguments(setting)]),
-      plan: (drawSeed, runSeed = drawSeed) => drawRun(databases, setting, { drawSeed, runSeed, simulated }),
+      command: `npx kvtest run ${formatArguments(setting)}`,
+      plan: (drawSeed, runSeed = drawSeed) => drawRun(databases.get(setting.db)!, setting, { drawSeed, runSeed }),
     };
   });
-  return { tests, databases: firsts.flatMap(({ code }) => code.database.programs ?? []), file: null };
+  return { tests, databases: firsts.map(({ database }) => database), file: null };
 }
 
 function drawRun(
-  databases: Databases,
+  loaded: LoadedTest,
   given: Setting,
-  {
-    drawSeed,
-    runSeed,
-    simulated,
-  }: { readonly drawSeed: number; readonly runSeed: number; readonly simulated: boolean },
+  { drawSeed, runSeed }: { readonly drawSeed: number; readonly runSeed: number },
 ): CampaignRun {
-  const drawn = drawTest(databases.get(given["db"] ?? "") ?? REFERENCE_SOURCE, given, drawSeed);
+  const drawn = drawTest(loaded, given, drawSeed);
   if (!drawn.ok) throw new UsageError(`cannot draw a test for seed ${drawSeed}:`, drawn.problems);
-  const { setting, test, schedule } = drawn.value;
-  const args = ["run", ...selectDatabase(toArguments(setting)), "--seed", String(runSeed)];
+  const { setting, planned } = drawn.value;
   // If the faults of another seed do not fit into the run, it keeps those of the first.
-  const redrawn =
-    runSeed === drawSeed ? null : resolveFaultSchedule({ ...test, seed: runSeed }, setting["faults"] ?? null);
-  const simulation = redrawn?.ok === true ? redrawn.value : { test: { ...test, seed: runSeed }, schedule };
-  return { args, command: formatCommand(args), simulation: simulated ? simulation : null };
+  const redrawn = runSeed === drawSeed ? null : replanTest(planned, { ...planned.loaded.options, seed: runSeed });
+  const test = redrawn?.ok === true ? redrawn.value : { ...planned, test: { ...planned.test, seed: runSeed } };
+  return { test, command: `npx kvtest run ${formatArguments(setting)} --seed ${runSeed}` };
 }
 
 const FAILURES_FILE = "failures.jsonl";

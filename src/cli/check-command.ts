@@ -1,17 +1,17 @@
 /** `kvtest check FILE|RUN`: runs the checkers on a recorded history. Changes no file. */
 
 import { Command } from "commander";
+import { CLAIM_NAMES } from "../../checker/judge.js";
 import { MODEL_NAMES } from "../../checker/model/models.js";
-import type { IllustratedViolation } from "../report/violations.js";
-import { CLAIM_NAMES } from "../config/config.js";
-import { describeFailure, exitCodeOf, warn } from "./exit.js";
-import { type CheckFlags, MAP_OPTION } from "../check/options.js";
+import { checkPath, type CheckResult } from "../check/check-path.js";
 import { inputInWords } from "../check/input.js";
+import { type CheckFlags, MAP_OPTION } from "../check/options.js";
 import { CHECKABLE_NAMES } from "../check/subject.js";
+import type { IllustratedViolation } from "../report/violations.js";
+import { describeFailure, exitCodeOf, warn } from "./exit.js";
 import { filterHelp } from "./given-options.js";
 import { formatSummary } from "./summary.js";
 import { formatVerdict, readTerminalStyle } from "./verdict-text.js";
-import { checkPath, type CheckResult } from "../check/check-path.js";
 
 const MORE_OPTIONS = "More options:";
 

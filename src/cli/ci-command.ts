@@ -3,25 +3,23 @@
 import { appendFileSync, mkdirSync } from "node:fs";
 import { basename, dirname, relative, resolve } from "node:path";
 import { Command } from "commander";
-import { formatCount } from "../../checker/base/text.js";
-import { isDirectory, writeFileAtomically } from "../run/archive.js";
-import { invalidValue } from "../config/invalid-value.js";
-import { integer, parseValue } from "../config/option.js";
+import { formatCount, invalidValue } from "../../checker/base/text.js";
+import { SUITE_FILES } from "../config/read-file.js";
+import { readRecordedTest, findMismatch, repeatTest } from "../config/recorded.js";
+import { requireResourcesOfAll } from "../config/requirements.js";
+import { loadSuite, formatSuiteCommand, type SuiteTest, type Suite } from "../config/suite.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import { integer, parseValue } from "../option.js";
+import { isDirectory } from "../run/archive.js";
+import { writeFileAtomically } from "../run/create-run.js";
 import { formatAnnotations, formatSummary } from "../suite/github.js";
 import { formatJunit } from "../suite/junit.js";
-import { SUITE_FILES } from "../spec/config-file.js";
-import { type LoadedSuite, loadSuite } from "../suite/load.js";
 import { runSuite, type RunSuiteOptions, type TestResult } from "../suite/run-suite.js";
 import { EXIT, UsageError } from "./exit.js";
 import { allowOnly } from "./given-options.js";
-import { handleShutdown } from "./signals.js";
-import { readRecordedTest, resolveFaultSchedule } from "../spec/faults.js";
-import { quoteArgument } from "../core/quote-argument.js";
-import { likeCommand } from "./repeat-command.js";
-import { requireResources } from "./requirements.js";
 import { ProgressLine } from "./progress-line.js";
+import { handleShutdown } from "./signals.js";
 import { paint, readTerminalStyle, type Style, wrap } from "./verdict-text.js";
-import { findMismatch } from "../spec/database.js";
 
 interface Flags {
   readonly out: string;
@@ -39,7 +37,7 @@ interface Flags {
   readonly seed?: string;
 }
 
-export function ciCommand(version: string): Command {
+export function ciCommand(): Command {
   return new Command()
     .argument("[suite]", `suite file, or a directory with ${SUITE_FILES[0]} or ${SUITE_FILES[4]} (default: .)`)
     .option("--only <text>", "run only the test with this name, or all whose names contain this text")
@@ -71,15 +69,14 @@ Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown, 254 inv
       allowOnly(command, "list", ["only", "shard"]);
       if (flags.like !== undefined && flags.seed !== undefined)
         throw new UsageError("invalid options:", ["--seed has no effect with --like"]);
-      process.exitCode = await gate(file, flags, version);
+      process.exitCode = await gate(file, flags);
     });
 }
 
-async function gate(given: string | undefined, flags: Flags, version: string): Promise<number> {
+async function gate(given: string | undefined, flags: Flags): Promise<number> {
   const seed = seedOf(flags.seed);
-  const loaded = await loadSuite(given, seed);
-  if (!loaded.ok) throw new UsageError(loaded.what, loaded.problems);
-  const { suite, file, cwd } = loaded.loaded;
+  const suite = await loadSuite(given, seed);
+  const { file } = suite;
   const { repeat, shard, bail } = parseSelection(flags);
   const inShard = suite.tests
     .map((test, index) => ({ index, test }))
@@ -97,10 +94,7 @@ async function gate(given: string | undefined, flags: Flags, version: string): P
     for (const { test } of tests) process.stdout.write(`${test.name}\n`);
     return EXIT.valid;
   }
-  const ready = flags.like === undefined ? readied(tests, cwd) : [likeRun(tests, flags.like)];
-  await requireResources(
-    ready.map(({ test: { test, code } }) => ({ ...test, database: code.database.programs?.definition })),
-  );
+  const ready = flags.like === undefined ? tests : [likeRun(tests, flags.like)];
   const quiet = flags.quiet === true || flags.json === true;
   const shutdown = handleShutdown((name) => {
     if (!quiet) process.stderr.write(`\n${name}: stopping the current run (repeat to exit immediately)\n`);
@@ -108,15 +102,17 @@ async function gate(given: string | undefined, flags: Flags, version: string): P
   const style = readTerminalStyle();
   const status = new ProgressLine(process.stderr, quiet, flags.verbose);
   try {
+    await requireResourcesOfAll(
+      ready.map(({ test }) => test.planned),
+      (text) => status.note(text),
+    );
     const results = await runSuite({
       tests: ready.flatMap((test) => Array.from({ length: repeat }, (_, time) => withSeedOf(test, time))),
       bail,
       file,
-      cwd,
       out: flags.out,
-      version,
       signal: shutdown.signal,
-      runObserver: status,
+      runObserver: status.observe(shutdown),
       observer: {
         begin: (test, index, attempt) => {
           if (!quiet)
@@ -128,15 +124,14 @@ async function gate(given: string | undefined, flags: Flags, version: string): P
           if (flags.json !== true) process.stdout.write(`${resultInWords(result, style)}\n`);
         },
       },
-      onCluster: (world) => shutdown.onEmergency(() => world.killNow()),
       command: (test, testSeed) =>
         flags.like === undefined
-          ? `npx kvtest ci ${quoteArgument(file)} --only ${quoteArgument(test.name)} --seed ${testSeed} --retries 0`
-          : likeCommand(flags.like, { file, test: test.name }),
+          ? `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed} --retries 0`
+          : `${formatSuiteCommand({ file, test: test.name })} --like ${quoteArgument(flags.like)}`,
     });
     status.close();
     const skipped = inShard.length - new Set(results.map(({ index }) => index)).size;
-    report(results, { flags, suite: loaded.loaded, interrupted: shutdown.signal.aborted, seed, skipped });
+    report(results, { flags, suite, interrupted: shutdown.signal.aborted, seed, skipped });
     return exitOf(results, shutdown.signal.aborted);
   } finally {
     status.close();
@@ -154,14 +149,11 @@ function selectTests(tests: readonly Indexed[], only: string | undefined): reado
 /** If --only selects one test, --seed is its seed, so that the printed command repeats a run. */
 function withFlags(tests: readonly Indexed[], { seed, retries, only }: Flags): readonly Indexed[] {
   const problems: string[] = [];
-  const most = retries === undefined ? null : parseValue("--retries", retries, integer({ min: 0, max: 100 }), problems);
+  const most = parseValue("--retries", retries, integer({ min: 0, max: 100 }), problems);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   return tests.map(({ index, test }) => {
-    const own =
-      seed === undefined || only === undefined || tests.length > 1
-        ? test
-        : { ...test, test: { ...test.test, seed: seedOf(seed) } };
-    return { index, test: most === null ? own : { ...own, retries: most } };
+    const own = seed === undefined || only === undefined || tests.length > 1 ? test : withSeed(test, seedOf(seed));
+    return { index, test: most === undefined ? own : { ...own, retries: most } };
   });
 }
 
@@ -169,9 +161,15 @@ function withFlags(tests: readonly Indexed[], { seed, retries, only }: Flags): r
 const withSeedOf = (indexed: Indexed, time: number): Indexed => {
   const { test } = indexed;
   if (time === 0 || test.isSeeded) return indexed;
-  const seed = (test.test.seed + time * SEEDS_PER_REPETITION) % 2 ** 32;
-  return { ...indexed, test: { ...test, test: { ...test.test, seed } } };
+  const seed = (test.planned.test.seed + time * SEEDS_PER_REPETITION) % 2 ** 32;
+  return { ...indexed, test: withSeed(test, seed) };
 };
+
+/** Its faults are drawn again when it runs. */
+const withSeed = (test: SuiteTest, seed: number): SuiteTest => ({
+  ...test,
+  planned: { ...test.planned, test: { ...test.planned.test, seed } },
+});
 
 /** Greater than the number of retries of any test. */
 const SEEDS_PER_REPETITION = 101;
@@ -182,14 +180,14 @@ function parseSelection({ runs: repeat, shard = "1/1", bail }: Flags) {
   if (index === undefined || count === undefined || index < 1 || index > count)
     problems.push(invalidValue("--shard", shard, "expected i/n, such as 1/3"));
   const selection = {
-    repeat: parseValue("--runs", repeat, integer({ min: 1, max: 1000 }), problems),
+    repeat: parseValue("--runs", repeat, integer({ min: 1, max: 1000 }), problems) ?? 1,
     shard: { index: (index ?? 1) - 1, count: count ?? 1 },
     bail:
       bail === undefined
         ? null
         : bail === true
           ? 1
-          : parseValue("--bail", bail, integer({ min: 1, max: 1000 }), problems),
+          : (parseValue("--bail", bail, integer({ min: 1, max: 1000 }), problems) ?? null),
   };
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   return selection;
@@ -209,28 +207,15 @@ function likeRun(tests: readonly Indexed[], dir: string): Indexed {
   const recorded = readRecordedTest(dir);
   if (!recorded.ok) throw new UsageError("cannot run this suite:", recorded.problems);
   const { test: was, schedule } = recorded.value;
-  const { test } = only.test;
-  const mismatch = findMismatch(was, only.test.code);
+  const { test, loaded } = only.test.planned;
+  const mismatch = findMismatch(was, loaded);
   if (mismatch !== null) return refuse(`${only.test.name} ${mismatch}`);
-  return {
-    ...only,
-    test: {
-      ...only.test,
-      test: { ...was, claims: test.claims, unpromised: test.unpromised, limits: test.limits },
-      isSeeded: true,
-    },
+  const planned = repeatTest(loaded, {
+    test: { ...was, claims: test.claims, unpromised: test.unpromised, limits: test.limits },
     schedule,
-  };
-}
-
-/** Reports unsupported faults of all tests before the first one starts. */
-function readied(tests: readonly Indexed[], cwd: string): readonly Indexed[] {
-  const problems = tests.flatMap(({ test }) => {
-    const made = resolveFaultSchedule(test.test, test.faults, cwd);
-    return made.ok ? [] : made.problems.map((problem) => `${test.name}: ${problem}`);
   });
-  if (problems.length > 0) throw new UsageError("cannot run these tests:", problems);
-  return tests;
+  if (!planned.ok) throw new UsageError("cannot run this suite:", planned.problems);
+  return { ...only, test: { ...only.test, planned: planned.value, isSeeded: true }, isRecorded: true };
 }
 
 function seedOf(text: string | undefined): number {
@@ -262,7 +247,7 @@ function resultInWords({ name, outcome, because, flaky, attempts }: TestResult, 
 
 interface Reporting {
   readonly flags: Flags;
-  readonly suite: LoadedSuite;
+  readonly suite: Suite;
   readonly interrupted: boolean;
   readonly seed: number;
   readonly skipped: number;

@@ -5,7 +5,7 @@ import type { Command } from "commander";
 export interface CommandEntry {
   readonly name: string;
   readonly summary: string;
-  readonly load: (version: string) => Promise<Command>;
+  readonly load: () => Promise<Command>;
 }
 
 export interface CommandGroup {
@@ -18,7 +18,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: "run",
     summary: "test a cluster under faults and check the history",
-    load: async (version) => (await import("./run-command.js")).runCommand(version),
+    load: async () => (await import("./run-command.js")).runCommand(),
   },
   {
     name: "check",
@@ -33,7 +33,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: "ci",
     summary: "run a suite of tests as a CI gate",
-    load: async (version) => (await import("./ci-command.js")).ciCommand(version),
+    load: async () => (await import("./ci-command.js")).ciCommand(),
   },
   {
     name: "init",
@@ -48,17 +48,17 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: "sweep",
     summary: "run a test with many settings and compare the results",
-    load: async (version) => (await import("./sweep-command.js")).sweepCommand(version),
+    load: async () => (await import("./sweep-command.js")).sweepCommand(),
   },
   {
     name: "campaign",
     summary: "search for violations with many seeds, on one machine or on many",
-    load: async (version) => (await import("./campaign-command.js")).campaignCommand(version),
+    load: async () => (await import("./campaign-command.js")).campaignCommand(),
   },
   {
     name: "shrink",
     summary: "reduce an invalid run to a minimal one that still fails",
-    load: async (version) => (await import("./shrink-command.js")).shrinkCommand(version),
+    load: async () => (await import("./shrink-command.js")).shrinkCommand(),
   },
   {
     name: "doctor",
@@ -117,7 +117,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
       {
         name: "test",
         summary: "test nodes that speak the Maelstrom protocol",
-        load: async (version) => (await import("./maelstrom-command.js")).maelstromCommand(version),
+        load: async () => (await import("./maelstrom-command.js")).maelstromCommand(),
       },
     ],
   },

@@ -1,31 +1,29 @@
 /** `kvtest doctor`: tries out a definition, or reports which features work on this machine or on remote hosts. */
 
 import { Command } from "commander";
-import { checkEnvironment, type EnvironmentCheck } from "../doctor/check-environment.js";
-import { invalidValue } from "../config/invalid-value.js";
-import type { Flags } from "../config/option.js";
-import { DATABASES } from "../database/catalogue.js";
-import { ProgramError } from "../definition/installed-program.js";
-import { checkHosts } from "../doctor/check-hosts.js";
-import { describeDatabase } from "../doctor/describe-database.js";
-import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";
-import { EXIT, UsageError } from "./exit.js";
-import { HOST_OPTIONS, type RunFlags } from "../config/flags.js";
-import { toKebabCase } from "../../checker/base/text.js";
+import { invalidValue, toKebabCase } from "../../checker/base/text.js";
 import { choosePrograms } from "../adapter/choose-programs.js";
 import { DefinitionError } from "../adapter/preflight.js";
-import { REFERENCE_DB } from "../config/external-test.js";
-import { RUN_OPTIONS } from "../config/run-options.js";
+import { DATABASE_OPTIONS, findProjectDatabase, isBuiltIn, requireDatabase } from "../config/load.js";
+import { HOST_OPTIONS, TEST_OPTIONS } from "../config/options.js";
+import { withOptions } from "../config/plan.js";
+import { DATABASES } from "../database/catalogue.js";
+import { ProgramError } from "../definition/installed-program.js";
+import { checkEnvironment, type EnvironmentCheck } from "../doctor/check-environment.js";
+import { checkHosts } from "../doctor/check-hosts.js";
+import { describeDatabase } from "../doctor/describe-database.js";
 import { describePreflight } from "../doctor/try-database.js";
-import { DATABASE_OPTIONS, defineBuiltIn, findProjectDatabase, requireSource } from "../spec/database.js";
+import { REFERENCE } from "../reference/database.js";
+import { EXIT, UsageError } from "./exit.js";
+import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";
 import { startTrial } from "./start-trial.js";
-import { addOptions } from "./test-options.js";
+import { addOptions, readTestFlags } from "./test-options.js";
 import { paint, readTerminalStyle } from "./verdict-text.js";
 
 const MARKS = { ok: "valid", missing: "unknown", broken: "invalid" } as const;
 
 const DEFINITION_OPTIONS = Object.fromEntries(
-  Object.entries(RUN_OPTIONS).filter(([name]) => name !== "db" && DATABASE_OPTIONS.includes(toKebabCase(name))),
+  Object.entries(TEST_OPTIONS).filter(([name]) => DATABASE_OPTIONS.includes(name)),
 );
 
 export function doctorCommand(): Command {
@@ -48,25 +46,25 @@ Exit codes: 0 kvtest run works, 254 something is missing or wrong, 255 kvtest fa
     )
     .action(
       async (
-        flags: Flags<typeof HOST_OPTIONS> & { readonly db?: string | true; readonly json?: boolean },
+        flags: { readonly hosts?: string; readonly via?: string; readonly db?: string | true; readonly json?: boolean },
         command: Command,
       ) => {
         const { hosts } = flags;
         if (flags.db === undefined && hosts === undefined && (await hasOwnDefinition()))
           await addProjectDatabase(command);
-        const { db: named = REFERENCE_DB } = command.opts<typeof flags>();
+        const { db: named = REFERENCE } = command.opts<typeof flags>();
         if (typeof named === "string" && /[./]/.test(named) && hosts === undefined)
           return tryDefinition(named, command.opts(), flags.json === true);
-        const db = named === REFERENCE_DB ? null : named;
+        const db = named === REFERENCE ? null : named;
         if (db === true) {
           allowOnly(command, "db", []);
           process.stdout.write(await describeDatabases(null));
           return;
         }
         const problems = [
-          ...(db === null || Object.hasOwn(DATABASES, db)
+          ...(db === null || DATABASES.has(db)
             ? []
-            : [invalidValue("--db", db, `expected one of ${Object.keys(DATABASES).join(", ")}, or a file`)]),
+            : [invalidValue("--db", db, `expected one of ${[...DATABASES.keys()].join(", ")}, or a file`)]),
           ...listGivenOptions(command)
             .filter((name) => name in DEFINITION_OPTIONS && (name !== "dbBin" || db === null))
             .map((name) => `--${toKebabCase(name)} requires --db with the file of a definition`),
@@ -74,9 +72,9 @@ Exit codes: 0 kvtest run works, 254 something is missing or wrong, 255 kvtest fa
           ...(flags.via === undefined || hosts !== undefined ? [] : [`--via "${flags.via}" requires --hosts`]),
         ];
         if (problems.length > 0) throw new UsageError("invalid options:", problems);
-        const { dbBin: bin } = command.opts<RunFlags>();
+        const { dbBin: bin } = command.opts<{ readonly dbBin?: string }>();
         if (db !== null && bin !== undefined)
-          await choosePrograms({ ...defineBuiltIn(DATABASES[db]!), bin }).catch((error: unknown) => {
+          await choosePrograms({ ...DATABASES.get(db)!(), bin }).catch((error: unknown) => {
             throw error instanceof ProgramError ? new UsageError("invalid options:", [error.message]) : error;
           });
         const where = hosts === undefined ? "this machine" : "these hosts";
@@ -94,13 +92,11 @@ Exit codes: 0 kvtest run works, 254 something is missing or wrong, 255 kvtest fa
 }
 
 const hasOwnDefinition = async (): Promise<boolean> =>
-  /[./]/.test((await findProjectDatabase())?.options.get("db")?.[0] ?? "");
+  !isBuiltIn((await findProjectDatabase())?.loaded.database.name ?? REFERENCE);
 
-async function tryDefinition(file: string, flags: RunFlags, isJson: boolean): Promise<void> {
-  const source = await requireSource(file);
-  const locate = source.database !== null && "locate" in source.database ? source.database.locate : undefined;
-  const given = Object.fromEntries(Object.entries(flags).filter(([name]) => name in DEFINITION_OPTIONS));
-  const facts = await startTrial(source, given, async ({ cluster, preflight }, definition) => {
+async function tryDefinition(file: string, flags: object, isJson: boolean): Promise<void> {
+  const loaded = withOptions(await requireDatabase(file), readTestFlags(flags));
+  const facts = await startTrial(loaded, async ({ cluster, preflight }, { definition, locate }) => {
     const started = `${cluster.nodes.map(({ name }) => name).join(", ")} are ready`;
     const { http } = definition;
     if (http === undefined) return [started, "the client is not tried out: the preflight is for the templates in http"];
@@ -108,14 +104,14 @@ async function tryDefinition(file: string, flags: RunFlags, isJson: boolean): Pr
     if (result.mistake !== null) throw new DefinitionError(definition.name, result.mistake, locate);
     return [started, ...describePreflight(result)];
   });
-  const end = `No mistake found in ${file}. kvtest doctor --db ${REFERENCE_DB} checks this machine.`;
+  const end = `No mistake found in ${file}. kvtest doctor --db ${REFERENCE} checks this machine.`;
   const text = isJson ? JSON.stringify({ format: 1, healthy: true, facts }) : `${facts.join("\n")}\n\n${end}`;
   process.stdout.write(`${text}\n`);
 }
 
 /** `only`: the name of one of them; null: all. */
 async function describeDatabases(only: string | null): Promise<string> {
-  const chosen = Object.entries(DATABASES).filter(([name]) => name === (only ?? name));
+  const chosen = [...DATABASES].filter(([name]) => name === (only ?? name));
   return (await Promise.all(chosen.map(([name, database]) => describeDatabase(name, database)))).join("\n");
 }
 

@@ -4,8 +4,7 @@
  */
 
 import type { Validity } from "../../checker/verdict.js";
-import { HostError } from "../cluster/host-error.js";
-import { UsageError } from "../core/usage-error.js";
+import { UsageError, isUsageError } from "../core/usage-error.js";
 
 export { UsageError };
 
@@ -25,19 +24,11 @@ export class AlreadyDone extends Error {
 
 /** The exit code and the message for an error that ends kvtest. Only defects of kvtest have a stack trace. */
 export function describeFailure(error: unknown): { readonly exitCode: number; readonly text: string } {
-  if (error instanceof UsageError || error instanceof HostError || isModelError(error) || isSystemError(error))
-    return { exitCode: EXIT.usage, text: error.message };
+  if (isUsageError(error)) return { exitCode: EXIT.usage, text: error.message };
   return {
     exitCode: EXIT.crash,
     text: `failed: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
   };
 }
-
-/** Whether the operating system refused something, such as `EACCES: permission denied, mkdir 'runs'`. */
-const isSystemError = (error: unknown): error is Error =>
-  error instanceof Error && ("syscall" in error || isSystemError(error.cause));
-
-/** By name, because a user's file may have loaded another copy of the class. */
-const isModelError = (error: unknown): error is Error => error instanceof Error && error.name === "ModelError";
 
 export const warn = (line: string): void => void process.stderr.write(`kvtest: ${line}\n`);

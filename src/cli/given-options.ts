@@ -66,42 +66,24 @@ export function allowOnly(command: Command, name: string, kept: readonly string[
   );
 }
 
-/**
- * Without `--db`, adds the options that select the database of the `kvtest.config.*` in the current directory, and says so.
- * Returns them as arguments.
- */
+/** Without `--db`, selects the database of the `kvtest.config.*` in the current directory, and says so. Returns that as arguments. */
 export async function addProjectDatabase(command: Command): Promise<readonly string[]> {
   if (isGiven(command, "db")) return [];
-  const { findProjectDatabase } = await import("../spec/database.js");
+  const { findProjectDatabase } = await import("../config/load.js");
   const project = await findProjectDatabase();
   if (project === null) return requireNoComposeFile(command);
-  const given = listGivenOptions(command).map(toKebabCase);
-  const settingOf = (text: string): string | undefined => text.split("=")[0];
-  const settings = (command.opts<{ set?: readonly string[] }>().set ?? []).map(settingOf);
-  // These place the nodes, so they replace the suite's number of nodes.
-  const isPlaced = ["hosts", "datacenters", "endpoints"].some((name) => given.includes(name));
-  const args = [...project.options].flatMap(([name, values]) => {
-    if (name === "set")
-      return values
-        .flatMap((one) => one.split(","))
-        .flatMap((one) => (settings.includes(settingOf(one)) ? [] : ["--set", one]));
-    if (given.includes(name) || (name === "nodes" && isPlaced)) return [];
-    return name === "node-command" ? values.flatMap((value) => [`--${name}`, value]) : [`--${name}`, values.join(",")];
-  });
-  const [unknown] = command.parseOptions(args).unknown;
-  if (unknown !== undefined)
-    throw new UsageError(`cannot use the database of ${project.file}:`, [`this command does not accept ${unknown}`]);
+  command.setOptionValueWithSource("db", project.file, "cli");
   // The process outside has said it.
   const { HAS_PRIVATE_NETWORK } = await import("../cluster/private-network.js");
   if (!HAS_PRIVATE_NETWORK)
     process.stderr.write(`testing the database of ${project.file} (--db reference selects the reference store)\n`);
-  return args;
+  return ["--db", project.file];
 }
 
 /** Beside a store that `kvtest init` has not described yet, a pass of the reference store would be taken for its own. */
 async function requireNoComposeFile(command: Command): Promise<readonly []> {
   if (["simulate", "mode"].some((name) => isGiven(command, name)) || command.name() === "doctor") return [];
-  const { findComposeFile } = await import("../config/compose.js");
+  const { findComposeFile } = await import("../adapter/compose.js");
   const file = findComposeFile(".");
   if (file === null) return [];
   throw new UsageError(`there is a ${file} here, but no kvtest.config.yaml:`, [

@@ -1,20 +1,22 @@
 /** `kvtest nemesis heal`: reverts the faults that a killed kvtest process left behind. */
 
+import { requireHostNames } from "../config/placement.js";
 import { realpathSync, rmSync } from "node:fs";
 import { Command } from "commander";
+import { errorMessage } from "../../checker/base/text.js";
 import { describeUndo } from "../../nemesis/heal.js";
-import { heal } from "../../nemesis/index.js";
 import { readUndoJournal } from "../../nemesis/host/undo-journal.js";
+import { heal } from "../../nemesis/index.js";
+import { openHosts } from "../cluster/open-hosts.js";
+import { HOST_OPTIONS } from "../config/options.js";
 import { isDirectory } from "../run/files.js";
 import { listJournals } from "../run/journals.js";
 import { EXIT, UsageError } from "./exit.js";
-import { openHosts } from "../spec/hosts.js";
-import { HOST_OPTIONS } from "../config/flags.js";
-import type { Flags as OptionFlags } from "../config/option.js";
 import { addOptions } from "./test-options.js";
-import { errorMessage } from "../../checker/base/text.js";
 
-interface Flags extends OptionFlags<typeof HOST_OPTIONS> {
+interface Flags {
+  readonly hosts?: string;
+  readonly via?: string;
   readonly json?: boolean;
 }
 
@@ -68,7 +70,7 @@ Exit codes: 0 nothing is left, 254 something is still in effect or the arguments
 
 /** Hosts revert everything themselves when kvtest is gone, unless their own processes were killed too. */
 async function healHosts(names: string, via: string | undefined): Promise<Report[]> {
-  const hosts = await openHosts(names, via);
+  const hosts = await openHosts(requireHostNames(names, via), via);
   try {
     const healed = hosts.map(async ({ name, agent }) =>
       (await agent.heal()).map(({ done, broken }) => ({

@@ -3,19 +3,20 @@
 import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { Command, Option } from "commander";
+import { invalidValue } from "../../checker/base/text.js";
+import { findComposeFile } from "../adapter/compose.js";
+import { listMissing } from "../cluster/packages.js";
 import { HAS_PRIVATE_NETWORK } from "../cluster/private-network.js";
-import { findComposeFile } from "../config/compose.js";
-import { invalidValue } from "../config/invalid-value.js";
-import { listMissing } from "../doctor/packages.js";
+import { loadDatabase } from "../config/load.js";
+import { withOptions } from "../config/plan.js";
+import { SUITE_FILES } from "../config/read-file.js";
+import { DATABASES } from "../database/catalogue.js";
 import { describePreflight } from "../doctor/try-database.js";
 import { EXAMPLES, readCurlLines } from "../init/curl.js";
 import { type Answers, draftDefinition, EXPECTATIONS, usesPeers } from "../init/draft.js";
 import { formatBuiltInSuite, formatOwnSuite, formatWorkflow, listSteps } from "../init/files.js";
 import { fetchRequests, learnReplies } from "../init/learn.js";
 import { OPENAPI_PATHS } from "../init/openapi.js";
-import { SUITE_FILES } from "../spec/config-file.js";
-import { defineBuiltIn, requireBuiltIn } from "../spec/database.js";
-import { readDatabase } from "../spec/test.js";
 import { UsageError } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { startTrial } from "./start-trial.js";
@@ -103,8 +104,12 @@ In a terminal it asks for what is missing. Existing files are not overwritten.`,
 }
 
 function describeBuiltIn(name: string) {
-  const database = requireBuiltIn(name);
-  const definition = defineBuiltIn(database);
+  const database = DATABASES.get(name);
+  if (database === undefined)
+    throw new UsageError("invalid options:", [
+      invalidValue("--db", name, `expected one of ${[...DATABASES.keys()].join(", ")}`),
+    ]);
+  const definition = database();
   return { suite: formatBuiltInSuite(name, database), steps: listSteps(definition), next: listMissing(definition) };
 }
 
@@ -136,21 +141,24 @@ async function describeOwnStore(dir: string, given: InitFlags) {
   const draft = draftDefinition(basename(resolve(dir)), dir, flags, pasted?.port ?? null);
   const nodes = flags.start === undefined || flags.first !== undefined ? null : Number(flags.nodes ?? 3);
   let tried = pasted?.http ?? { read: { path: "/{key}" }, write: { path: "/{key}" } };
-  const source = readDatabase({ ...draft, http: tried }, resolve(dir));
+  const source = await loadDatabase({ ...draft, http: tried }, resolve(dir));
   if (!source.ok) throw new UsageError("invalid options:", source.problems);
-  const { learned, result } = await startTrial(source.value, { nodes: flags.nodes }, async (trial, definition) => {
-    const paths = flags.openapi === undefined ? OPENAPI_PATHS : [flags.openapi];
-    const http = pasted?.http ?? (await fetchRequests(trial, paths));
-    if (http === null)
-      throw new UsageError(
-        `found no read and write in an OpenAPI document at ${paths.join(", ")}; paste two requests:`,
-        [`--write "${EXAMPLES.write.replaceAll('"', '\\"')}" --read "${EXAMPLES.read}"`],
-      );
-    const { method = "PUT", path } = http.write;
-    process.stderr.write(`trying ${method} ${path} and ${http.read.method ?? "GET"} ${http.read.path}\n`);
-    tried = http;
-    return learnReplies(trial, definition, { http });
-  }).catch((error: unknown) => {
+  const { learned, result } = await startTrial(
+    withOptions(source.value, { nodes: flags.nodes }),
+    async (trial, { definition }) => {
+      const paths = flags.openapi === undefined ? OPENAPI_PATHS : [flags.openapi];
+      const http = pasted?.http ?? (await fetchRequests(trial, paths));
+      if (http === null)
+        throw new UsageError(
+          `found no read and write in an OpenAPI document at ${paths.join(", ")}; paste two requests:`,
+          [`--write "${EXAMPLES.write.replaceAll('"', '\\"')}" --read "${EXAMPLES.read}"`],
+        );
+      const { method = "PUT", path } = http.write;
+      process.stderr.write(`trying ${method} ${path} and ${http.read.method ?? "GET"} ${http.read.path}\n`);
+      tried = http;
+      return learnReplies(trial, definition, { http });
+    },
+  ).catch((error: unknown) => {
     // The flags cannot say everything, and the message names fields of the file.
     if (error instanceof UsageError)
       error.message += `\n\nNo file was written. Change the flags, or save this as ${SUITE}, correct it and run npx kvtest doctor.\nA configuration file for each node goes into start.files.\n\n${formatOwnSuite({ ...draft, http: tried }, { nodes, slowestMs: 0 }).replaceAll(/^ *#.*\n| # .*/gm, "")}`;

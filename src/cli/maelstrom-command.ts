@@ -2,32 +2,31 @@
 
 import { join, relative } from "node:path";
 import { Command, Option } from "commander";
-import { describeMissed, findTargets, type Measurements } from "../maelstrom/challenges.js";
-import { escapeInvisible } from "../report/chart/html.js";
-import { formatProblem, NodeFailure, type NodeProblem } from "../maelstrom/node-problem.js";
-import {
-  MAELSTROM_DEFAULTS,
-  MAELSTROM_FAULTS,
-  type MaelstromFlags,
-  type MaelstromTest,
-  parseMaelstromFlags,
-} from "../maelstrom/options.js";
-import type { EventualSetDetails } from "../../checker/workload/eventual-set.js";
-import { MaelstromCluster } from "../maelstrom/cluster.js";
-import { createMaelstromDatabase, findNodeProgram, toTestConfig } from "../maelstrom/database.js";
-import { run, type RunResult } from "../run/run.js";
-import { resolveFaultSchedule } from "../spec/faults.js";
-import { TOPOLOGIES } from "../maelstrom/topology.js";
-import { MAELSTROM_WORKLOADS } from "../maelstrom/workloads.js";
-import { RUN_FILES } from "../run/files.js";
-import { EXIT, exitCodeOf, UsageError } from "./exit.js";
 import { toKebabCase } from "../../checker/base/text.js";
+import type { EventualSetDetails } from "../../checker/workload/eventual-set.js";
+import { NodeStartError } from "../cluster/node.js";
+import type { LoadedTest } from "../config/load.js";
+import { planTest, requirePlan, type PlannedTest } from "../config/plan.js";
+import { runTest } from "../config/run-test.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import type { TestSpec } from "../core/test-spec.js";
+import { describeMissed, findTargets, type Measurements } from "../maelstrom/challenges.js";
+import { MaelstromCluster, type ClusterObserver } from "../maelstrom/cluster.js";
+import { createMaelstromDatabase, findNodeProgram, MAELSTROM_SETTINGS } from "../maelstrom/database.js";
+import { formatProblem, type NodeProblem } from "../maelstrom/node-problem.js";
+import { MAELSTROM_OPTIONS, translateMaelstromOptions } from "../maelstrom/options.js";
+import { MAELSTROM_WORKLOADS } from "../maelstrom/workloads.js";
+import type { Given } from "../option.js";
+import { escapeInvisible } from "../report/chart/html.js";
+import { RUN_FILES } from "../run/files.js";
+import type { RunResult } from "../run/run.js";
+import { EXIT, exitCodeOf, UsageError } from "./exit.js";
 import { listGivenOptions } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
-import { quoteArgument } from "../core/quote-argument.js";
 import { handleShutdown } from "./signals.js";
+import { addOptions } from "./test-options.js";
 
-interface Flags extends MaelstromFlags {
+interface Flags extends Given {
   readonly out: string;
   readonly json?: boolean;
   readonly quiet?: boolean;
@@ -36,35 +35,10 @@ interface Flags extends MaelstromFlags {
   readonly logNetRecv?: boolean;
 }
 
-export function maelstromCommand(version: string): Command {
+export function maelstromCommand(): Command {
   const test = new TestCommand("test");
-  const { workload, nodes, rate, timeLimit, concurrency, ...defaults } = MAELSTROM_DEFAULTS;
-  const option = (flags: string, description: string, defaultValue: string): void =>
-    void test.option(flags, `${description} (default: ${defaultValue})`);
-  option("-w, --workload <name>", Object.keys(MAELSTROM_WORKLOADS).join(", "), workload);
-  test.option("--bin <file>", "the program of a node");
-  option("--node-count <n>", "number of nodes, called n0, n1, ...", "see --nodes");
-  option("--nodes <names>", "names of the nodes", nodes);
-  option("--rate <ops/s>", "requests per second of all clients together", rate);
-  option("--time-limit <s>", "duration of the main phase", timeLimit);
-  option("--concurrency <n>", "number of clients; 2n: two per node", concurrency);
-  option("--latency <ms>", "mean latency between nodes", defaults.latency);
-  option("--latency-dist <type>", "constant, uniform or exponential", defaults.latencyDist);
-  option("--topology <name>", `neighbours in the broadcast workload: ${TOPOLOGIES.join(", ")}`, defaults.topology);
-  option("--nemesis <faults>", `comma-separated faults: ${MAELSTROM_FAULTS.join(", ")}`, "none");
-  option("--nemesis-interval <s>", "mean time between two faults of the same kind", defaults.nemesisInterval);
-  option("--availability <share>", "required share of successful requests: total, or 0 to 1", "any");
-  option("--consistency-models <models>", "models to check in the txn workloads", defaults.consistencyModels);
-  option("--key-count <n>", "number of keys in use at the same time", "depends on the workload");
-  option("--max-txn-length <n>", "maximum number of operations per transaction", defaults.maxTxnLength);
-  option(
-    "--max-writes-per-key <n>",
-    "txn and kafka workloads: writes before a key is replaced",
-    defaults.maxWritesPerKey,
-  );
-  option("--test-count <n>", "number of tests; with --seed, all of them use this seed", defaults.testCount);
-  option("--seed <n>", "seed of the requests, faults and latencies", "random");
-  test
+  test.option("-w, --workload <name>", `${Object.keys(MAELSTROM_WORKLOADS).join(", ")} (default: lin-kv)`);
+  addOptions(test, { ...MAELSTROM_OPTIONS, ...MAELSTROM_SETTINGS })
     .option("--log-stderr", "print the standard error of the nodes")
     .option("--log-net-send", "print each message when it is sent")
     .option("--log-net-recv", "print each message when it is received")
@@ -79,7 +53,7 @@ export function maelstromCommand(version: string): Command {
         if (reason !== null)
           printError(`kvtest: --${toKebabCase(name === "ssh" ? "noSsh" : name)} has no effect ${reason}`);
       }
-      process.exitCode = await runTests(args, flags, version);
+      process.exitCode = await runTests(args, flags);
     });
   for (const flags of ["--node <name...>", ...IGNORED_OPTIONS]) test.addOption(new Option(flags).hideHelp());
   return test;
@@ -107,12 +81,13 @@ const IGNORED_OPTIONS = [
 
 /** A warning and not an error, so that command lines written for Maelstrom keep working. Null: the option has an effect. */
 function explainNoEffect(name: string, flags: Flags): string | null {
-  const { workload = MAELSTROM_DEFAULTS.workload } = flags;
+  const { nemesis, latency, nodeCount, node } = flags;
+  const workload = String(flags["workload"] ?? "lin-kv");
   if (IGNORED_OPTIONS.some((ignored) => new Option(ignored).attributeName() === name)) return "in kvtest";
-  if (name === "nemesisInterval" && flags.nemesis === undefined) return "without --nemesis";
-  if (name === "latencyDist" && flags.latency === undefined) return "without --latency";
-  if (["nodes", "node"].includes(name) && flags.nodeCount !== undefined) return "with --node-count";
-  if (name === "nodes" && flags.node !== undefined) return "with --node";
+  if (name === "nemesisInterval" && nemesis === undefined) return "without --nemesis";
+  if (name === "latencyDist" && latency === undefined) return "without --latency";
+  if (["nodes", "node"].includes(name) && nodeCount !== undefined) return "with --node-count";
+  if (name === "nodes" && node !== undefined) return "with --node";
   return WORKLOAD_OPTIONS[name]?.test(workload) === false ? `with --workload ${workload}` : null;
 }
 
@@ -133,16 +108,22 @@ class TestCommand extends Command {
   }
 }
 
-async function runTests(args: readonly string[], flags: Flags, version: string): Promise<number> {
-  const parsed = parseMaelstromFlags(flags, freshSeed());
-  const file = flags.bin === undefined ? null : findNodeProgram(flags.bin);
-  const missing = flags.bin !== undefined && file === null ? [`--bin ${flags.bin}: no such file`] : [];
-  if (!parsed.ok || file === null)
-    throw new UsageError("invalid options:", [...(parsed.ok ? [] : parsed.problems), ...missing]);
+async function runTests(args: readonly string[], flags: Flags): Promise<number> {
+  const problems: string[] = [];
+  const { options, bin, testCount } = translateMaelstromOptions(flags, problems);
+  const file = bin === undefined ? null : findNodeProgram(bin);
+  if (bin !== undefined && file === null) problems.push(`--bin ${bin}: no such file`);
+  const load = (seed: unknown, observer?: ClusterObserver): LoadedTest => {
+    const database = createMaelstromDatabase({ file: file ?? "", args }, observer);
+    return { database, faults: [], checkers: [], options: { ...options, seed }, origin: null };
+  };
+  const first = planTest(load(options["seed"]));
+  if (!first.ok || problems.length > 0)
+    throw new UsageError("invalid options:", [...problems, ...(first.ok ? [] : first.problems)]);
   const verdicts: MaelstromResult["verdict"][] = [];
-  for (let i = 0; i < parsed.value.testCount; i++) {
-    const seed = parsed.value.seed + (flags.seed === undefined ? i : 0);
-    const result = await runTest({ ...parsed.value, seed }, { file, args }, flags, version);
+  for (let i = 0; i < testCount; i++) {
+    const seed = (first.value.test.seed + (options["seed"] === undefined ? i : 0)) % 2 ** 32;
+    const result = await runOnce((observer) => requirePlan(load(seed, observer)), flags);
     if (result === null) return EXIT.usage;
     verdicts.push(result.verdict);
     if (result.interrupted) break;
@@ -151,18 +132,16 @@ async function runTests(args: readonly string[], flags: Flags, version: string):
   if (verdicts.length > 1 && flags.json !== true)
     process.stdout.write(`${invalid} of ${verdicts.length} tests were invalid\n`);
   if (invalid > 0) return EXIT.invalid;
-  if (verdicts.length < parsed.value.testCount) return EXIT.unknown;
+  if (verdicts.length < testCount) return EXIT.unknown;
   return Math.max(...verdicts.map(({ status }) => exitCodeOf(status)));
 }
 
 type MaelstromResult = RunResult & { readonly measurements: Measurements };
 
 /** null: the nodes could not be started. */
-async function runTest(
-  test: MaelstromTest,
-  program: { readonly file: string; readonly args: readonly string[] },
+async function runOnce(
+  plan: (observer: ClusterObserver) => PlannedTest,
   flags: Flags,
-  version: string,
 ): Promise<MaelstromResult | null> {
   const quiet = flags.quiet === true || flags.json === true;
   const shutdown = handleShutdown((name) => {
@@ -171,9 +150,7 @@ async function runTest(
   const progress = new ProgressLine(process.stderr, quiet);
   const problems = new ProblemPrinter();
   try {
-    const planned = resolveFaultSchedule(toTestConfig(test), null);
-    if (!planned.ok) throw new UsageError("invalid faults:", planned.problems);
-    const database = createMaelstromDatabase(program, {
+    const planned = plan({
       problem: (problem) => problems.print(problem),
       ...(flags.logStderr === true && {
         stderr: (node, text) => printError(text.trimEnd().replace(/^/gm, `${node}: `)),
@@ -183,42 +160,34 @@ async function runTest(
     });
     let countMessages = (): number => 0;
     let messagesPerOperation: number | null = null;
-    const finished = await run({
-      ...planned.value,
-      code: { database },
+    const finished = await runTest(planned, {
       out: flags.out,
-      version,
-      command: repeatCommand(test.seed),
+      command: repeatCommand(planned.test.seed),
       signal: shutdown.signal,
-      allowVacuous: false,
       observer: {
+        ...progress.observe(shutdown),
         phase(name, detail) {
           // Of the main phase only, as Maelstrom's challenges count them.
           if (name === "recover" || name === "check") messagesPerOperation ??= countMessages();
           progress.phase(name, detail);
         },
-        fault: (event) => progress.fault(event),
-        violation: (violation) => progress.violation(violation),
-        clientError: (node, message) => progress.clientError(node, message),
-        warning: (text) => progress.warning(text),
-      },
-      onCounters: (counts) => progress.watch(counts),
-      onCluster(cluster) {
-        shutdown.onEmergency(() => cluster.killNow());
-        if (cluster instanceof MaelstromCluster)
-          countMessages = () => cluster.network.counts.servers / Math.max(1, cluster.operations);
+        cluster(cluster) {
+          shutdown.onEmergency(() => cluster.killNow());
+          if (cluster instanceof MaelstromCluster)
+            countMessages = () => cluster.network.counts.servers / Math.max(1, cluster.operations);
+        },
       },
     });
     const measurements = { messagesPerOperation: messagesPerOperation ?? 0, propagationMs: findPropagation(finished) };
     const result = { ...finished, measurements };
     progress.close();
     problems.printCounts();
-    process.stdout.write(flags.json === true ? `${formatJson(result)}\n` : await formatResult(result, test));
+    process.stdout.write(flags.json === true ? `${formatJson(result)}\n` : await formatResult(result));
     return result;
   } catch (error) {
-    if (!(error instanceof NodeFailure)) throw error;
+    if (!(error instanceof NodeStartError)) throw error;
     progress.close();
-    printError(`\n${formatProblem(error.problem)}`);
+    printError(`\n${error.message}`);
     return null;
   } finally {
     progress.close();
@@ -261,10 +230,7 @@ function repeatCommand(seed: number): string {
   return ["npx kvtest maelstrom test", ...(hasSeed ? [] : [`--seed ${seed}`]), ...words.map(quoteArgument)].join(" ");
 }
 
-async function formatResult(
-  { dir, config, verdict, interrupted, measurements }: MaelstromResult,
-  test: MaelstromTest,
-): Promise<string> {
+async function formatResult({ dir, config, verdict, interrupted, measurements }: MaelstromResult): Promise<string> {
   const { formatVerdict, readTerminalStyle } = await import("./verdict-text.js");
   const here = relative(process.cwd(), dir) || ".";
   return [
@@ -272,14 +238,14 @@ async function formatResult(
     ...(interrupted ? ["interrupted: the verdict covers only what was recorded until then", ""] : []),
     formatVerdict(verdict, readTerminalStyle()),
     "",
-    ...formatMeasurements(measurements, test),
+    ...formatMeasurements(measurements, config),
     `  report     ${join(here, RUN_FILES.report)}`,
     `  reproduce  ${config.command}`,
     "",
   ].join("\n");
 }
 
-function formatMeasurements(measurements: Measurements, test: MaelstromTest): readonly string[] {
+function formatMeasurements(measurements: Measurements, test: TestSpec): readonly string[] {
   const { messagesPerOperation, propagationMs } = measurements;
   const lines = [
     ...(test.nodes.length > 1 ? [`${messagesPerOperation.toFixed(1)} messages between nodes per operation`] : []),
@@ -298,5 +264,3 @@ function formatMeasurements(measurements: Measurements, test: MaelstromTest): re
 
 const formatJson = ({ dir, config, verdict, interrupted, measurements }: MaelstromResult): string =>
   JSON.stringify({ dir, seed: config.seed, command: config.command, interrupted, measurements, ...verdict });
-
-const freshSeed = (): number => Math.floor(Math.random() * 2 ** 32);

@@ -2,8 +2,14 @@
  * `kvtest nemesis run`: injects faults into any group of processes and reverts them. No cluster, no clients, no verdict.
  */
 
+import { readTestFlags } from "./test-options.js";
+import { invalidValue } from "../../checker/base/text.js";
+import { isFaultSetting } from "../config/faults.js";
+import { readNemesis } from "../config/fault-schedule.js";
 import { spawn } from "node:child_process";
 import { Command } from "commander";
+import { BUILT_IN_KINDS } from "../../nemesis/fault.js";
+import { type ProcessTarget, readGroupState, readOwnGroup } from "../../nemesis/host/process-group.js";
 import {
   describeSupport,
   runSchedule,
@@ -16,20 +22,18 @@ import {
   type TimedFault,
   type UndoJournal,
 } from "../../nemesis/index.js";
-import { TIMINGS } from "../../nemesis/schedule/schedule-options.js";
-import { type ProcessTarget, readGroupState } from "../../nemesis/host/process-group.js";
-import { BUILT_IN_KINDS } from "../../nemesis/fault.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
-import { readOwnGroup } from "../../nemesis/host/process-group.js";
-import { type NemesisFlags, readNemesisFlags } from "../config/nemesis-flags.js";
-import { duration, integer, parseValue } from "../config/option.js";
+import { TIMINGS } from "../../nemesis/schedule/schedule-options.js";
+import { readFaultsFile } from "../config/faults-file.js";
+import { duration, integer, parseValue } from "../option.js";
 import { describeRecordedFault } from "../report/fault-text.js";
-import { EXIT, UsageError } from "./exit.js";
-import { readFaultsFile } from "../spec/faults-file.js";
 import { createJournal } from "../run/journals.js";
+import { EXIT, UsageError } from "./exit.js";
 import { handleShutdown } from "./signals.js";
 
-interface Flags extends NemesisFlags {
+interface Flags {
+  readonly nemesis?: string;
+  readonly faults?: string;
   readonly pgid?: string;
   readonly start?: string;
   readonly for: string;
@@ -51,7 +55,7 @@ export function nemesisCommand(): Command {
     .option("--nemesis-interval <time>", "mean time between faults of a kind (default: a third of --for, at most 5s)")
     .option("--schedule <timing>", `how faults are distributed over time: ${TIMINGS.join(", ")} (default: intervals)`)
     .option(
-      "--fault-param <name=value>",
+      "--set <name=value>",
       "severity of a fault, as for kvtest run",
       (word, before: readonly string[] | undefined) => [...(before ?? []), word],
     )
@@ -165,9 +169,9 @@ async function readProcessGroups(text: string | undefined, problems: string[]): 
   }
   const pgids = text
     .split(",")
-    .map((word) => parseValue("--pgid", word, integer({ min: 2, max: 2 ** 22, fallback: 0 }), problems));
+    .flatMap((word) => parseValue("--pgid", word, integer({ min: 2, max: 2 ** 22 }), problems) ?? []);
   if (new Set(pgids).size !== pgids.length) problems.push(`--pgid ${text}: duplicate process group`);
-  for (const pgid of new Set(pgids.filter((one) => one > 0))) {
+  for (const pgid of new Set(pgids)) {
     if (pgid === (await readOwnGroup())) problems.push(`--pgid ${pgid}: kvtest itself runs in this process group`);
     else if ((await readGroupState(pgid)) === "gone") problems.push(`--pgid ${pgid}: there is no such process group`);
   }
@@ -181,11 +185,10 @@ interface ScheduledFaults {
 }
 
 function planSchedule(flags: Flags, system: System, problems: string[]): ScheduledFaults {
-  const durationMs = parseValue("--for", flags.for, duration(SECONDS, "s"), problems);
+  const durationMs = parseValue("--for", flags.for, duration(SECONDS, "s"), problems) ?? 1000;
   const seed =
-    flags.seed === undefined
-      ? Math.floor(Math.random() * 2 ** 32)
-      : parseValue("--seed", flags.seed, integer({ min: 0, max: Number.MAX_SAFE_INTEGER }), problems);
+    parseValue("--seed", flags.seed, integer({ min: 0, max: Number.MAX_SAFE_INTEGER }), problems) ??
+    Math.floor(Math.random() * 2 ** 32);
   const schedule = readFaults(flags, system, { seed, durationMs }, problems);
   const support = describeSupport(system);
   const reasons = new Set<string>();
@@ -212,8 +215,11 @@ function readFaults(
     return [];
   }
   const before = problems.length;
+  const options = readTestFlags(flags);
   // With a single node, link faults would be reported as needing more nodes. They are rejected later anyway.
-  const drawn = readNemesisFlags(flags, durationMs, { nodes: ["n1", "n2"] }, problems);
+  const drawn = readNemesis(options, { nodes: ["n1", "n2"], timeLimitMs: durationMs, own: [] }, problems);
+  for (const name of Object.keys(options.set ?? {}).filter((one) => !isFaultSetting(one)))
+    problems.push(invalidValue("--set", name, "expected a setting of a fault, such as starve.share"));
   if (faults !== undefined) {
     const read = readFaultsFile(faults, { nodes, durationMs, seed });
     if (read.ok) return read.value;

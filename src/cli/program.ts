@@ -1,20 +1,12 @@
 /** Runs the command line: help, errors and exit codes for all commands. */
 
-import { readFileSync } from "node:fs";
 import { Command, CommanderError } from "commander";
+import { readVersionOfKvtest } from "../core/version.js";
 import { isForeignError } from "../definition/foreign-code.js";
 import { escapeInvisible } from "../report/chart/html.js";
 import { COMMAND_GROUPS, type CommandEntry, COMMANDS } from "./commands.js";
 import { AlreadyDone, describeFailure, EXIT } from "./exit.js";
 import { guardRepeatedOptions } from "./given-options.js";
-import { packageFile } from "../../nemesis/host/package-file.js";
-
-function version(): string {
-  const manifest: unknown = JSON.parse(readFileSync(packageFile("package.json"), "utf8"));
-  return typeof manifest === "object" && manifest !== null && "version" in manifest
-    ? String(manifest.version)
-    : "unknown";
-}
 
 /** Runs the command that the command line names. Exits with one of the exit codes of kvtest, even after a crash. */
 export async function runProgram(): Promise<void> {
@@ -68,7 +60,7 @@ function handleOutputErrors(): void {
 async function parse(args: readonly string[]): Promise<void> {
   const program = new Command("kvtest")
     .description("Tests which consistency a replicated database provides while things break.")
-    .version(version(), "-V, --version", "print the version")
+    .version(readVersionOfKvtest(), "-V, --version", "print the version")
     .helpOption("-h, --help", "print help; also for each command")
     .helpCommand(false)
     .usage("<command> [options]")
@@ -104,7 +96,7 @@ async function addCommands(program: Command, [first, second]: readonly string[])
 }
 
 const create = async ({ name, summary, load }: CommandEntry, isNamed: boolean): Promise<Command> =>
-  (isNamed ? await load(version()) : new Command()).name(name).summary(summary).description(sentence(summary));
+  (isNamed ? await load() : new Command()).name(name).summary(summary).description(sentence(summary));
 
 const sentence = (summary: string): string => `${summary.charAt(0).toUpperCase()}${summary.slice(1)}.`;
 

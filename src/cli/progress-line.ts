@@ -2,11 +2,11 @@
 
 import type { Violation } from "../../checker/linearizability/online.js";
 import type { ScheduleEvent } from "../../nemesis/index.js";
-import type { EventCounts } from "../run/history-writer.js";
-import { describeRecordedFault } from "../report/fault-text.js";
+import { type RunObserver, completeObserver } from "../core/observer.js";
 import { truncate } from "../report/chart/format.js";
 import { escapeInvisible } from "../report/chart/html.js";
-import type { RunObserver } from "../run/observer.js";
+import { describeRecordedFault } from "../report/fault-text.js";
+import type { Shutdown } from "./signals.js";
 
 const TERMINAL_EVERY_MS = 100;
 const PLAIN_EVERY_MS = 10_000;
@@ -20,14 +20,17 @@ const PHASES = {
   done: "done",
 } as const;
 
-export class ProgressLine implements RunObserver {
+type Counts = Parameters<RunObserver["progress"]>[0];
+
+export class ProgressLine implements Omit<RunObserver, "cluster"> {
   readonly #out: NodeJS.WriteStream;
   readonly #quiet: boolean;
   readonly #verbose: boolean;
   readonly #began = performance.now();
   readonly #active = new Map<string, string>();
+  readonly #notes = new Set<string>();
   #phase: keyof typeof PHASES = "start";
-  #counts: EventCounts | null = null;
+  #counts: Counts | null = null;
   #last = { at: performance.now(), answered: 0 };
   #timer: NodeJS.Timeout | null = null;
 
@@ -40,7 +43,7 @@ export class ProgressLine implements RunObserver {
     this.#timer?.unref();
   }
 
-  watch(counts: EventCounts): void {
+  progress(counts: Counts): void {
     this.#counts = counts;
   }
 
@@ -72,6 +75,17 @@ export class ProgressLine implements RunObserver {
   warning(text: string): void {
     this.#clear();
     this.#out.write(`kvtest: ${escapeInvisible(text)}\n`);
+  }
+
+  /** Printed even when progress is not, and only once. */
+  note(text: string): void {
+    if (!this.#notes.has(text)) this.#out.write(`${escapeInvisible(text)}\n`);
+    this.#notes.add(text);
+  }
+
+  /** What a run reports to. `shutdown` kills its cluster in an emergency. */
+  observe(shutdown: Shutdown): RunObserver {
+    return { ...completeObserver(this), cluster: (cluster) => shutdown.onEmergency(() => cluster.killNow()) };
   }
 
   close(): void {

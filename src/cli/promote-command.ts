@@ -2,9 +2,9 @@
 
 import { Command } from "commander";
 import type { Address } from "../core/endpoint.js";
+import { duration, parseValue } from "../option.js";
 import { ReplicaConnection } from "../reference/connection.js";
 import type { Json } from "../replica/protocol/wire.js";
-import { duration, parseValue } from "../config/option.js";
 import { EXIT, UsageError } from "./exit.js";
 
 interface Flags {
@@ -33,7 +33,7 @@ async function promote(address: string, flags: Flags): Promise<void> {
   const problems: string[] = [];
   const target = addressOf(address, problems);
   const timeoutMs = parseValue("--timeout", flags.timeout, duration({ min: 1, max: 600_000 }, "ms"), problems);
-  if (target === null || problems.length > 0) throw new UsageError("cannot promote this node:", problems);
+  if (target === null || timeoutMs === undefined) throw new UsageError("cannot promote this node:", problems);
   const opened = await ReplicaConnection.open(target, timeoutMs);
   if (opened.kind === "unreachable")
     return printResult(flags, EXIT.unknown, `${address}: ${opened.why}`, { error: opened.why });

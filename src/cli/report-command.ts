@@ -3,15 +3,16 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { Command } from "commander";
-import { listRuns, type RunSummary, RUN_FILES, isDirectory, writeFileAtomically } from "../run/archive.js";
-import { findHistory } from "../run/run-directory.js";
-import { type EmbeddedHistory, renderViewer } from "../report/viewer.js";
-import { truncate } from "../report/chart/format.js";
 import { checkEverything } from "../check/check-path.js";
+import { truncate } from "../report/chart/format.js";
+import { type EmbeddedHistory, renderViewer } from "../report/viewer.js";
+import { listRuns, type RunSummary, RUN_FILES, isDirectory } from "../run/archive.js";
+import { writeFileAtomically } from "../run/create-run.js";
+import { findHistory } from "../run/run-directory.js";
 import { UsageError, warn } from "./exit.js";
-import { printComparison } from "./report-compare.js";
 import { allowOnly, listGivenOptions } from "./given-options.js";
 import { openReport } from "./open-report.js";
+import { printComparison } from "./report-compare.js";
 import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
 import { writeReport } from "./write-report.js";
 

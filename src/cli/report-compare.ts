@@ -2,9 +2,9 @@
 
 import { existsSync } from "node:fs";
 import { basename, resolve } from "node:path";
-import { isDirectory, writeFileAtomically } from "../run/archive.js";
-import { describeChangedHistory } from "../run/fingerprint.js";
-import { readConfig, readVerdict } from "../run/run-directory.js";
+import { formatTable } from "../../checker/base/text.js";
+import { escapeInvisible } from "../report/chart/html.js";
+import { renderComparison } from "../report/compare-page.js";
 import {
   formatChange,
   type ComparedFigure,
@@ -13,9 +13,10 @@ import {
   type Comparison,
   formatFigure,
 } from "../report/compare.js";
-import { renderComparison } from "../report/compare-page.js";
-import { escapeInvisible } from "../report/chart/html.js";
-import { formatTable } from "../../checker/base/text.js";
+import { isDirectory } from "../run/archive.js";
+import { writeFileAtomically } from "../run/create-run.js";
+import { describeChangedHistory } from "../run/fingerprint.js";
+import { readConfig, readVerdict } from "../run/run-directory.js";
 import { UsageError } from "./exit.js";
 
 /** `page`: also write the comparison to this file. */

@@ -2,34 +2,33 @@
 
 import { join, relative } from "node:path";
 import { Command, Option } from "commander";
-import { RUN_FILES } from "../run/archive.js";
-import { REFERENCE_DB } from "../config/external-test.js";
-import type { RunFlags, TestConfig } from "../config/flags.js";
-import { type MessageRetention, run, type RunResult } from "../run/run.js";
 import { NodeStartError } from "../cluster/node.js";
-import { findRecordedCode, requireSource } from "../spec/database.js";
-import { type ResolvedTest, resolveTest } from "../spec/run-test.js";
-import { hasCustomParts } from "../spec/test.js";
-import { formatProblem, NodeFailure } from "../maelstrom/node-problem.js";
-import { isRegister } from "../workload/workload.js";
-import { addProjectDatabase, allowOnly } from "./given-options.js";
-import { RUN_OPTIONS } from "../config/run-options.js";
-import { addOptions, formatBugs, formatWorkloads, OUTPUT_GROUP, shortenHelp } from "./test-options.js";
-import { describeClock, openHosts } from "../spec/hosts.js";
-import { openReport } from "./open-report.js";
-import { formatField, formatSummary } from "./summary.js";
+import { requireDatabase } from "../config/load.js";
+import { DB_OPTION, TEST_OPTIONS, type GivenOptions } from "../config/options.js";
+import { type PlannedTest, hasOwnCode, requirePlan, withOptions } from "../config/plan.js";
+import { readRecordedTest, loadRecordedTest } from "../config/recorded.js";
+import { formatLikeCommand, runTest } from "../config/run-test.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import { HIDDEN } from "../core/secrets.js";
+import { type TestSpec, isRegister } from "../core/test-spec.js";
+import { REFERENCE } from "../reference/database.js";
+import { describeSubject, formatSubject } from "../report/describe.js";
+import { RUN_FILES } from "../run/archive.js";
+import type { MessageRetention, RunResult } from "../run/run.js";
 import { exitCodeOf, UsageError } from "./exit.js";
-import { handleShutdown } from "./signals.js";
-import { requireResources } from "./requirements.js";
-import { readRecordedTest } from "../spec/faults.js";
-import { toKebabCase } from "../../checker/base/text.js";
-import { likeCommand, repeatCommand } from "./repeat-command.js";
+import { addProjectDatabase, allowOnly } from "./given-options.js";
+import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";
+import { handleShutdown } from "./signals.js";
+import { formatField, formatSummary } from "./summary.js";
+import { addOptions, formatBugs, formatWorkloads, OUTPUT_GROUP, shortenHelp, readTestFlags } from "./test-options.js";
 import { formatVerdict, readTerminalStyle } from "./verdict-text.js";
-import { describeSubject, describeWorkloadName, formatSubject } from "../report/describe.js";
-import { describeProtocol } from "../reference/database.js";
 
-interface Flags extends RunFlags {
+interface Flags {
+  readonly db?: string;
+  readonly workload?: string | true;
+  readonly bug?: string | true;
+  readonly mode?: string;
   readonly like?: string;
   readonly open?: boolean;
   readonly verbose?: boolean;
@@ -40,13 +39,15 @@ interface Flags extends RunFlags {
   readonly messages: MessageRetention;
 }
 
+const RUN_OPTIONS = { ...DB_OPTION, ...TEST_OPTIONS };
+
 const EXAMPLES = `
 Examples:
   kvtest run --workload register --nemesis partition
   kvtest run --db etcd --nemesis partition,kill
 More options: add --mode raft, --workload bank, --nemesis kill or --all to --help`;
 
-export function runCommand(version: string): Command {
+export function runCommand(): Command {
   const command = addOptions(new Command("run"), RUN_OPTIONS)
     .addOption(new Option("--like <run>", "repeat a run: same test, faults and seed").helpGroup("Test:"))
     .option("--fail-fast", "stop the clients at the first violation")
@@ -63,18 +64,18 @@ export function runCommand(version: string): Command {
     .option("--out <dir>", "directory for the results", "runs")
     .action(async (flags: Flags) => {
       // Commander passes true for --workload without a name.
-      if ((flags.workload as unknown) === true) {
+      if (flags.workload === true) {
         process.stdout.write(formatWorkloads());
         return;
       }
-      if ((flags.bug as unknown) === true) {
+      if (flags.bug === true) {
         allowOnly(command, "bug", ["mode"]);
         process.stdout.write(formatBugs(flags.mode));
         return;
       }
       allowOnly(command, "like", OTHER_FLAGS);
       const added = flags.like === undefined ? await addProjectDatabase(command) : [];
-      process.exitCode = await runOnce(command.opts(), [...process.argv.slice(3), ...added], version);
+      process.exitCode = await runOnce(command.opts(), [...process.argv.slice(3), ...added]);
     });
   return shortenHelp(command, RUN_OPTIONS, EXAMPLES);
 }
@@ -96,90 +97,86 @@ const OTHER_FLAGS: readonly string[] = [
   "verbose",
 ];
 
-async function repeatTest(dir: string, flags: Flags): Promise<ResolvedTest> {
+async function planRepetition(dir: string, db: string | undefined, options: GivenOptions): Promise<PlannedTest> {
   const refuse = (problems: readonly string[]) => new UsageError("cannot repeat this run:", problems);
   const recorded = readRecordedTest(dir);
   if (!recorded.ok) throw refuse(recorded.problems);
-  const { protocol, network } = recorded.value.test;
+  const { test } = recorded.value;
+  const isPlain = test.database.name === REFERENCE && !hasOwnCode(test);
   const unused = [
-    ...(network === "hosts" ? [] : (["hosts", "via"] as const)),
-    ...(protocol.mode === "external" ? [] : (["dbBin", "dbImage"] as const)),
-    ...(protocol.mode === "external" || hasCustomParts(recorded.value.test) ? [] : (["db"] as const)),
-  ].filter((name) => flags[name] !== undefined && flags[name] !== REFERENCE_DB);
-  if (unused.length > 0)
-    throw refuse(unused.map((name) => `--${toKebabCase(name)} has no effect on the test in ${dir}`));
-  const code = await findRecordedCode(recorded.value.test, flags);
-  if (code.ok) return { ...recorded.value, code: code.value, allowVacuous: flags.allowVacuous === true };
-  throw refuse([...code.problems, `for a run of kvtest ci: kvtest ci SUITE --only TEST --like ${dir}`]);
+    ...(test.network === "hosts" ? [] : ["hosts", "via"].filter((name) => name in options)),
+    ...(isPlain && (db ?? REFERENCE) !== REFERENCE ? ["db"] : []),
+  ];
+  if (unused.length > 0) throw refuse(unused.map((name) => `--${name} has no effect on the test in ${dir}`));
+  const planned = await loadRecordedTest(recorded.value, db, options);
+  if (planned.ok) return planned.value;
+  throw refuse([...planned.problems, `for a run of kvtest ci: kvtest ci SUITE --only TEST --like ${dir}`]);
+}
+
+/** The arguments of `kvtest run`, and the seed if it was drawn. Without the commands for nodes, where any word may be a password. */
+export function repeatCommand(argv: readonly string[], seed: number): string {
+  const hasSeed = argv.some((word) => word === "--seed" || word.startsWith("--seed="));
+  const shown = argv.map((word, i) =>
+    argv[i - 1] === "--node-command" || word.startsWith("--node-command=")
+      ? word.replace(/^((?:--node-command=)?\w*=?).*/s, `$1${HIDDEN}`)
+      : word,
+  );
+  const words = [...shown.filter((word) => word !== "--open"), ...(hasSeed ? [] : ["--seed", String(seed)])];
+  return ["npx kvtest run", ...words.map(quoteArgument)].join(" ");
 }
 
 /** `args`: the arguments that describe the test. */
-async function runOnce(flags: Flags, args: readonly string[], version: string): Promise<number> {
-  const given = Object.fromEntries(Object.entries(flags).filter(([name]) => name in RUN_OPTIONS));
-  const { test, schedule, code, allowVacuous } =
-    flags.like === undefined ? resolveTest(await requireSource(flags.db), given) : await repeatTest(flags.like, flags);
+async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
+  const { like, db, out, failFast, messages } = flags;
+  const options = readTestFlags(flags);
+  const planned =
+    like === undefined
+      ? requirePlan(withOptions(await requireDatabase(db), options))
+      : await planRepetition(like, db, options);
+  const { test } = planned;
   if (flags.failFast === true && !isRegister(test.workload))
     throw new UsageError("invalid options:", [
       `--fail-fast has no effect with --workload ${test.workload.name} (only registers are checked during the run)`,
     ]);
-  await requireResources([{ ...test, hosts: flags.hosts, database: code.database.programs?.definition }]);
-  const hosts = flags.hosts === undefined ? undefined : await openHosts(flags.hosts, flags.via);
   const quiet = flags.quiet === true || flags.json === true;
   const status = new ProgressLine(process.stderr, quiet, flags.verbose);
   const shutdown = handleShutdown((name) => {
     if (!quiet)
       process.stderr.write(`\n${name}: stopping; the recorded history will be checked (press again to exit at once)\n`);
   });
-  if (flags.verbose === true) {
-    process.stderr.write(`${describeTest(test)}\n`);
-    for (const [i, host] of (hosts ?? []).entries())
-      process.stderr.write(`${test.nodes[i]} runs on ${host.name} (${host.address}), ${describeClock(host)}\n`);
-  }
+  if (flags.verbose === true) process.stderr.write(`${describeTest(test)}\n`);
   try {
-    const result = await run({
-      test,
-      schedule,
-      code,
-      out: flags.out,
-      version,
-      command: flags.like === undefined ? repeatCommand(args, test.seed) : likeCommand(flags.like, null, flags),
-      // The run cannot continue without one of its hosts.
-      signal: AbortSignal.any([shutdown.signal, ...(hosts ?? []).map(({ lost }) => lost)]),
-      observer: status,
-      allowVacuous,
-      failFast: flags.failFast === true,
-      messages: flags.messages,
-      hosts,
-      onCluster: (cluster) => shutdown.onEmergency(() => cluster.killNow()),
-      onCounters: (counts) => status.watch(counts),
+    const command =
+      like === undefined ? repeatCommand(args, test.seed) : `${formatLikeCommand(planned)} ${quoteArgument(like)}`;
+    const result = await runTest(planned, {
+      out,
+      command,
+      failFast,
+      messages,
+      signal: shutdown.signal,
+      observer: status.observe(shutdown),
     });
     status.close();
     process.stdout.write(flags.json === true ? formatJson(result) : formatResult(result, flags.verbose === true));
     if (flags.open === true) await openReport(join(result.dir, RUN_FILES.report));
     return exitCodeOf(result.verdict.status);
   } catch (error) {
-    const what = `${code.database.name} cannot be tested:`;
-    if (error instanceof NodeFailure) throw new UsageError(what, [formatProblem(error.problem)]);
-    if (code.database.programs !== undefined && error instanceof NodeStartError)
-      throw new UsageError(what, [error.message]);
-    throw error;
+    throw error instanceof NodeStartError
+      ? new UsageError(`${test.database.name} cannot be tested:`, [error.message])
+      : error;
   } finally {
-    // After an early error there is no cluster that closes them.
-    await Promise.all((hosts ?? []).map((host) => host.close()));
     status.close();
     shutdown.release();
   }
 }
 
-function describeTest(test: TestConfig): string {
+function describeTest(test: TestSpec): string {
   const nemesis = test.nemesis.faults.length === 0 ? "no nemesis" : `nemesis ${test.nemesis.faults.join(", ")}`;
   const rate = test.rate === null ? "as fast as they can" : `${test.rate} ops/s`;
-  const bug = test.bug === undefined ? "" : `, planted bug ${test.bug}`;
-  const cas = isRegister(test.workload) && test.workload.cas === false ? " without cas" : "";
-  const { protocol } = test;
-  const store =
-    protocol.mode === "external" ? protocol.database : describeProtocol(protocol, test.nodes.length).join("; ");
-  return `${describeWorkloadName(test)}${cas} on ${test.nodes.length} nodes (${store}${bug}), ${nemesis}, ${test.timeLimitMs / 1000} s, ${test.concurrency} clients, ${rate}, seed ${test.seed}`;
+  const { workload, database } = test;
+  const cas = workload.options["cas"] === false ? " without cas" : "";
+  const store = [database.name, ...database.description].join("; ");
+  return `${workload.name}${cas} on ${test.nodes.length} nodes (${store}), ${nemesis}, ${test.timeLimitMs / 1000} s, ${test.concurrency} clients, ${rate}, seed ${test.seed}`;
 }
 
 function formatResult({ dir, config, verdict, violations, interrupted }: RunResult, isVerbose: boolean): string {

@@ -1,12 +1,12 @@
 /** `kvtest cluster shell`: an interactive client for a cluster started by `kvtest cluster start`. */
 
-import { invalidValue } from "../config/invalid-value.js";
-import { duration, parseValue } from "../config/option.js";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
 import { Command } from "commander";
+import { invalidValue } from "../../checker/base/text.js";
+import { duration, parseValue } from "../option.js";
 import { listClusters, connectControl } from "../shell/channel.js";
 import { parseCommand, SHELL_COMMANDS } from "../shell/command.js";
 import { completeLine } from "../shell/complete.js";
@@ -48,7 +48,7 @@ Exit codes: 0, 254 invalid input or no cluster, 255 kvtest failed`,
 
 async function shell(node: string | undefined, flags: Flags): Promise<number> {
   const problems: string[] = [];
-  const timeoutMs = parseValue("--timeout", flags.timeout, duration({ min: 10, max: 600_000 }, "ms"), problems);
+  const timeoutMs = parseValue("--timeout", flags.timeout, duration({ min: 10, max: 600_000 }, "ms"), problems) ?? 0;
   const id = await chooseCluster(flags.cluster, problems);
   if (id === null || problems.length > 0) throw new UsageError("cannot open a shell:", problems);
   const control = await connectControl(id);

@@ -3,27 +3,31 @@
 import { existsSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { Command } from "commander";
+import { formatCount, toKebabCase } from "../../checker/base/text.js";
 import { wilsonInterval } from "../../checker/staleness/wilson.js";
+import { type PlannedTest, hasOwnCode, withOptions } from "../config/plan.js";
+import { needsUserCode, readRecordedTest, loadRecordedSuiteTest, loadRecordedTest } from "../config/recorded.js";
+import { requireResourcesOfAll } from "../config/requirements.js";
+import { formatLikeCommand } from "../config/run-test.js";
+import { formatSuiteCommand } from "../config/suite.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import { countKeys } from "../experiment/candidate.js";
+import {
+  refutedClaims,
+  type InvalidRun,
+  shrinkInvalidRun,
+  type ShrinkResult,
+  TRIES,
+} from "../experiment/shrink-run.js";
+import type { CandidateResult } from "../experiment/shrink.js";
+import { duration, integer, parseValue } from "../option.js";
+import { REFERENCE } from "../reference/database.js";
+import { formatNumber, formatDuration, formatPercent } from "../report/chart/format.js";
+import { describeFault } from "../report/fault-text.js";
 import { RUN_FILES, isDirectory } from "../run/files.js";
 import { readConfig, readVerdict } from "../run/run-directory.js";
-import { duration, integer, parseValue } from "../config/option.js";
-import { describeFault } from "../report/fault-text.js";
-import { formatNumber, formatDuration, formatPercent } from "../report/chart/format.js";
-import { formatCount, toKebabCase } from "../../checker/base/text.js";
-import { refutedClaims } from "../experiment/reproduce.js";
-import type { PlannedTest } from "../experiment/fewer-nodes.js";
-import type { CandidateResult } from "../experiment/shrink.js";
-import { findRecordedCode, nameDatabase, needsUserCode } from "../spec/database.js";
-import { loadSuiteCode } from "../suite/suite-database.js";
-import { readRecordedTest } from "../spec/faults.js";
-import { isRegister } from "../workload/workload.js";
 import { EXIT, UsageError } from "./exit.js";
-import { requireResources } from "./requirements.js";
 import { handleShutdown, type Shutdown } from "./signals.js";
-import { quoteArgument } from "../core/quote-argument.js";
-import { likeCommand } from "./repeat-command.js";
-import { hasCustomParts } from "../spec/test.js";
-import { type InvalidRun, shrinkInvalidRun, type ShrinkResult, TRIES } from "../experiment/shrink-run.js";
 
 interface Flags {
   readonly runs?: string;
@@ -39,7 +43,7 @@ interface Flags {
   readonly quiet?: boolean;
 }
 
-export function shrinkCommand(version: string): Command {
+export function shrinkCommand(): Command {
   return new Command("shrink")
     .argument("<run>", "directory of an invalid run")
     .option(
@@ -71,7 +75,7 @@ Exit codes: 0 the smallest run fails, 2 interrupted, or the violation did not
 occur again, 254 invalid input`,
     )
     .action(async (path: string, flags: Flags) => {
-      process.exitCode = await shrinkRun(path, flags, version);
+      process.exitCode = await shrinkRun(path, flags);
     });
 }
 
@@ -83,50 +87,53 @@ async function readInvalidRun(path: string, flags: Flags): Promise<InvalidRun> {
   const { suite, db } = flags;
   if (!isDirectory(path)) return refuse(`${path}: ${existsSync(path) ? "not a directory" : "no such directory"}`);
   const recorded = readRecordedTest(path);
-  const config = readConfig(path);
-  if (!config.ok) return refuse(...config.problems);
   if (!recorded.ok) return refuse(...recorded.problems);
   const verdict = readVerdict(path);
   if (verdict === null) return refuse(`${path}: no verdict (run kvtest check ${path} first)`);
   const violated = refutedClaims(verdict);
   if (violated.length === 0) return refuse(`${path}: no claim was violated (the verdict is ${verdict.status})`);
-  const invalid = { dir: resolve(path), plannedTest: recorded.value, violated };
-  const { protocol, suite: recordedSuite } = config.value;
-  const { test } = recorded.value;
-  const isPlain = protocol.mode !== "external" && !hasCustomParts(test);
+  const invalid = { dir: resolve(path), violated };
+  const { test, suite: recordedSuite } = recorded.value;
+  const isPlain = test.database.name === REFERENCE && !hasOwnCode(test);
+  // A smaller test may have faults without an effect.
+  const lenient = (planned: PlannedTest): PlannedTest => ({
+    ...planned,
+    loaded: withOptions(planned.loaded, { allowVacuous: true }),
+  });
   const unused = (["suite", "db", "dbBin", "dbImage"] as const).filter(
     (name) => flags[name] !== undefined && (isPlain || (suite !== undefined && name !== "suite")),
   );
   const reason = isPlain ? "on a run of the reference store" : "with --suite";
   if (unused.length > 0) return refuse(...unused.map((name) => `--${toKebabCase(name)} has no effect ${reason}`));
   if (suite !== undefined) {
-    const found = await loadSuiteCode(config.value, suite);
-    return found.ok ? { ...invalid, ...found.value } : refuse(...found.problems);
+    const found = await loadRecordedSuiteTest(recorded.value, suite);
+    return found.ok
+      ? { ...invalid, plannedTest: lenient(found.value.planned), suite: found.value.suite }
+      : refuse(...found.problems);
   }
   if (db !== undefined || !needsUserCode(test)) {
-    const found = await findRecordedCode(test, flags);
-    return found.ok ? { ...invalid, code: found.value } : refuse(...found.problems);
+    const found = await loadRecordedTest(recorded.value, db, { dbBin: flags.dbBin, dbImage: flags.dbImage });
+    return found.ok ? { ...invalid, plannedTest: lenient(found.value) } : refuse(...found.problems);
   }
-  const what = `${path}: starting ${nameDatabase(test)} executes code from`;
+  const what = `${path}: starting ${test.database.name} executes code from`;
   const command = `npx kvtest shrink ${quoteArgument(path)}`;
   if (recordedSuite !== undefined)
     return refuse(
       `${what} a suite`,
       `name the suite to allow that: ${command} --suite ${quoteArgument(recordedSuite.file)}`,
     );
-  const file = test.maelstrom === undefined ? "FILE" : "maelstrom:PROGRAM";
+  const file = test.database.messages === undefined ? "FILE" : "maelstrom:PROGRAM";
   return refuse(`${what} the definition of the database`, `name the file to allow that: ${command} --db ${file}`);
 }
 
-async function shrinkRun(path: string, flags: Flags, version: string): Promise<number> {
+async function shrinkRun(path: string, flags: Flags): Promise<number> {
   const problems: string[] = [];
-  const tries =
-    flags.runs === undefined ? null : parseValue("--runs", flags.runs, integer({ min: 1, max: 1000 }), problems);
-  const confirm = parseValue("--confirm", flags.confirm, integer({ min: 1, max: 1000 }), problems);
+  const tries = parseValue("--runs", flags.runs, integer({ min: 1, max: 1000 }), problems) ?? null;
+  const confirm = parseValue("--confirm", flags.confirm, integer({ min: 1, max: 1000 }), problems) ?? 1;
   const withinMs = parseValue("--within", flags.within, duration({ min: 1, max: 86_400 }, "s"), problems);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   const invalidRun = await readInvalidRun(path, flags);
-  await requireResources([{ ...invalidRun.plannedTest.test, database: invalidRun.code.database.programs?.definition }]);
+  await requireResourcesOfAll([invalidRun.plannedTest], (text) => process.stderr.write(`${text}\n`));
   const shutdown = handleShutdown(() => undefined);
   // Not AbortSignal.timeout: inside AbortSignal.any it can be garbage collected before it fires.
   const timeout = new AbortController();
@@ -141,10 +148,12 @@ async function shrinkRun(path: string, flags: Flags, version: string): Promise<n
       isReal: flags.real === true,
       run: {
         out: flags.out ?? dirname(invalidRun.dir),
-        version,
-        command: (dir) => likeCommand(relative(process.cwd(), dir), invalidRun.suite ?? null, flags),
+        command:
+          invalidRun.suite === undefined
+            ? formatLikeCommand(invalidRun.plannedTest)
+            : `${formatSuiteCommand(invalidRun.suite)} --like`,
         signal: shutdown.signal,
-        onCluster: (cluster) => shutdown.onEmergency(() => cluster.killNow()),
+        observer: { cluster: (cluster) => shutdown.onEmergency(() => cluster.killNow()) },
       },
       onCandidate: printProgress(flags),
       onFallback: () =>
@@ -172,7 +181,7 @@ const describeSize = ({ test, schedule }: PlannedTest): string =>
     formatDuration(test.timeLimitMs),
     formatCount(test.concurrency, "client"),
     ...(test.rate === null ? [] : [`${formatNumber(test.rate)}/s`]),
-    ...(isRegister(test.workload) ? [formatCount(test.workload.keys, "key")] : []),
+    ...(countKeys(test) === null ? [] : [formatCount(countKeys(test)!, "key")]),
   ].join(", ");
 
 function printResult(invalidRun: InvalidRun, result: ShrinkResult | null, flags: Flags, shutdown: Shutdown): number {
@@ -185,9 +194,16 @@ function printResult(invalidRun: InvalidRun, result: ShrinkResult | null, flags:
   const { faults } = plannedTest.schedule;
   const exitCode = dir === null || shutdown.signal.aborted ? EXIT.unknown : EXIT.valid;
   if (flags.json === true) {
-    const { nodes, concurrency, timeLimitMs, rate, workload } = plannedTest.test;
-    const keys = isRegister(workload) ? { keys: workload.keys } : {};
-    const size = { nodes: nodes.length, faults, concurrency, timeLimitMs, rate, ...keys, seed };
+    const { nodes, concurrency, timeLimitMs, rate } = plannedTest.test;
+    const size = {
+      nodes: nodes.length,
+      faults,
+      concurrency,
+      timeLimitMs,
+      rate,
+      keys: countKeys(plannedTest.test) ?? undefined,
+      seed,
+    };
     const summary = { reproduced: true, isSimulated, isSmallest, tried, ...size, tries, runs, failures, dir };
     process.stdout.write(`${JSON.stringify(summary)}\n`);
     return exitCode;

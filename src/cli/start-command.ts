@@ -4,16 +4,19 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Command } from "commander";
+import { CLUSTER_OPTIONS, splitSettings } from "../config/options.js";
+import { readDatabaseSettings, readPlacement } from "../config/placement.js";
+import { readOptions } from "../option.js";
 import { startReferenceCluster } from "../reference/cluster.js";
-import { CLUSTER_OPTIONS, type ClusterFlags, parseClusterFlags } from "../config/flags.js";
-import { describeProtocol } from "../reference/database.js";
-import { addOptions, OUTPUT_GROUP, shortenHelp } from "./test-options.js";
-import { UsageError } from "./exit.js";
-import { handleShutdown } from "./signals.js";
+import { describeProtocol, reference } from "../reference/database.js";
+import { configureStore } from "../reference/settings.js";
 import { serveControl } from "../shell/channel.js";
 import { ClusterControl } from "../shell/control.js";
+import { UsageError } from "./exit.js";
+import { handleShutdown } from "./signals.js";
+import { addOptions, OUTPUT_GROUP, shortenHelp, readTestFlags } from "./test-options.js";
 
-interface Flags extends ClusterFlags {
+interface Flags {
   readonly dir?: string;
   readonly port?: string;
   readonly json?: boolean;
@@ -40,21 +43,29 @@ export function startCommand(): Command {
 }
 
 async function stayUp(flags: Flags): Promise<void> {
-  const parsed = parseClusterFlags(flags, 0);
-  const problems = parsed.ok ? [] : [...parsed.problems];
+  const options = readTestFlags(flags);
+  const problems: string[] = [];
+  const { seed = 0 } = readOptions({ seed: CLUSTER_OPTIONS.seed }, options, problems);
+  const store = configureStore(
+    readDatabaseSettings(reference(), options, problems),
+    readPlacement(options, problems),
+    problems,
+  );
+  const { workload, faults } = splitSettings(options);
+  if (Object.keys({ ...workload, ...faults }).length > 0)
+    problems.push("--set: a cluster by itself has no workload and no faults");
   const portBase = flags.port === undefined ? null : Number(flags.port);
   if (portBase !== null && !(Number.isInteger(portBase) && portBase >= 1024 && portBase <= 65_000)) {
     problems.push(`--port ${flags.port}: expected an integer from 1024 to 65000`);
   }
-  if (!parsed.ok || problems.length > 0) throw new UsageError("invalid options:", problems);
-  const { nodes, protocol, ...rest } = parsed.value;
+  if (problems.length > 0) throw new UsageError("invalid options:", problems);
+  const { nodes, protocol } = store;
   const temporary = flags.dir === undefined ? mkdtempSync(join(tmpdir(), "kvtest-")) : null;
   const shutdown = handleShutdown(() => undefined);
   try {
     const cluster = await startReferenceCluster({
-      nodes,
-      protocol,
-      ...rest,
+      ...store,
+      seed,
       dir: temporary ?? flags.dir ?? ".",
       portBase,
     });

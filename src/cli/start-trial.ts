@@ -1,33 +1,53 @@
 /** What `kvtest doctor` and `kvtest init` do around a cluster that they only try out. */
 
-import type { DatabaseDefinition } from "../definition/database.js";
-import type { RunFlags } from "../config/flags.js";
+import { once } from "node:events";
+import { constants } from "node:os";
+import type { ChosenDatabase } from "../adapter/configure.js";
+import type { DefinedDatabase } from "../adapter/database.js";
+import { HAS_PRIVATE_NETWORK, startInPrivateNetwork } from "../cluster/private-network.js";
+import type { LoadedTest } from "../config/load.js";
+import { requirePlan } from "../config/plan.js";
+import { requireResources, chooseNetwork } from "../config/requirements.js";
+import type { PreparedPrograms } from "../core/database.js";
 import { type Trial, tryDatabase } from "../doctor/try-database.js";
-import { planTest, type TestSource } from "../spec/test.js";
-import { UsageError } from "./exit.js";
-import { requireResources } from "./requirements.js";
+import { UsageError, AlreadyDone } from "./exit.js";
 import { handleShutdown } from "./signals.js";
 
 /** The command may start again in private namespaces, so nothing should be printed before. @throws UsageError */
 export async function startTrial<T>(
-  source: TestSource,
-  flags: RunFlags,
-  work: (trial: Trial, definition: DatabaseDefinition) => Promise<T>,
+  loaded: LoadedTest,
+  work: (trial: Trial, chosen: ChosenDatabase) => Promise<T>,
 ): Promise<T> {
-  const planned = planTest(source, flags);
-  if (!planned.ok) throw new UsageError("invalid options:", planned.problems);
-  const { test, code } = planned.value;
-  const definition = code.database.programs?.definition;
-  if (definition === undefined) throw new UsageError("invalid database:", [`${code.database.name} has no definition`]);
-  await requireResources([{ ...test, database: definition }]);
+  const planned = requirePlan(loaded);
+  const { database } = planned;
+  if (!("chosen" in database)) throw new UsageError("invalid database:", [`${database.info.name} has no definition`]);
+  const { chosen } = database as DefinedDatabase; // it has that field
+  // The process outside has said the same.
+  const say = (text: string): void => void (HAS_PRIVATE_NETWORK || process.stderr.write(`${text}\n`));
+  const programs = await requireResources(planned, say);
+  const network = await chooseNetwork(planned.test, null, say);
+  if (network === "outside") throw new AlreadyDone(await continueInPrivateNetwork(programs?.env ?? {}));
+  const test = { ...planned.test, network };
   process.stderr.write(`starting ${test.nodes.join(", ")}\n`);
   const shutdown = handleShutdown(() => undefined);
   try {
-    return await tryDatabase(planned.value, shutdown.signal, (trial) => {
+    return await tryDatabase({ test, database }, shutdown.signal, (trial) => {
       shutdown.onEmergency(() => trial.cluster.killNow());
-      return work(trial, definition);
+      return work(trial, chosen);
     });
   } finally {
     shutdown.release();
   }
+}
+
+/** Runs the command line of this process again. Resolves with its exit code. */
+async function continueInPrivateNetwork(env: PreparedPrograms["env"]): Promise<number> {
+  const child = startInPrivateNetwork([...process.execArgv, ...process.argv.slice(1)], env);
+  const signals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGWINCH"] as const;
+  const forward = (signal: NodeJS.Signals): void => void child.kill(signal);
+  for (const signal of signals) process.on(signal, forward);
+  const [code, signal] = (await once(child, "close")) as [number | null, NodeJS.Signals | null];
+  for (const one of signals) process.off(one, forward);
+  // As a shell reports it. 1 would mean a violation.
+  return code ?? 128 + constants.signals[signal!];
 }

@@ -4,14 +4,37 @@ import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { Command } from "commander";
-import { writeFileAtomically, writeJson } from "../run/archive.js";
-import { CLUSTER_OPTIONS } from "../config/flags.js";
-import { MODE_NAMES, MODES } from "../config/modes.js";
-import { REGISTER_WORKLOADS } from "../workload/register.js";
-import { NEMESIS_OPTIONS } from "../config/nemesis-flags.js";
-import { integer, parseValue } from "../config/option.js";
+import { formatCount, toKebabCase } from "../../checker/base/text.js";
+import { PLAIN_VALUE } from "../adapter/configure.js";
+import { isBuiltIn } from "../config/load.js";
+import { formatOptions, splitSettings, normalizeOptions } from "../config/options.js";
+import { configureCluster } from "../config/plan.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import type { TestSpec } from "../core/test-spec.js";
+import { readVersionOfKvtest } from "../core/version.js";
 import type { EvaluationResult } from "../experiment/evaluations.js";
 import { type MeasuredRun, runFigures } from "../experiment/figures.js";
+import { recommendSetting, type SweepReport } from "../experiment/recommendation.js";
+import { runSweep } from "../experiment/run-sweep.js";
+import {
+  formatSetting,
+  combineSettings,
+  SETTINGS_MAX,
+  formatSettingShort,
+  parseValues,
+  type Setting,
+  type Databases,
+  SWEPT_OPTIONS,
+  loadDatabases,
+  readAxes,
+  planSetting,
+  formatArguments,
+  toOptions,
+  isAboutFaults,
+} from "../experiment/settings.js";
+import { type Described, summarizeSweep } from "../experiment/summary.js";
+import { listSweepCharts } from "../experiment/sweep-charts.js";
+import { renderSweep } from "../experiment/sweep-page.js";
 import {
   createSweep,
   type FinishedTask,
@@ -22,44 +45,21 @@ import {
   remainingTasks,
   writePlan,
 } from "../experiment/sweep-plan.js";
-import {
-  formatSetting,
-  combineSettings,
-  SETTINGS_MAX,
-  formatSettingShort,
-  parseValues,
-  type Setting,
-  toArguments,
-  toFlags,
-} from "../experiment/settings.js";
-import { recommendSetting, type SweepReport } from "../experiment/recommendation.js";
-import { type Described, summarizeSweep } from "../experiment/summary.js";
-import { listSweepCharts } from "../experiment/sweep-charts.js";
-import { renderSweep } from "../experiment/sweep-page.js";
 import { formatSweepTable } from "../experiment/sweep-text.js";
+import { integer, parseValue } from "../option.js";
+import { REFERENCE } from "../reference/database.js";
+import { MODE_NAMES, MODES } from "../reference/modes/modes.js";
+import { DEFAULT_STORE_NODES } from "../reference/settings.js";
 import { escapeInvisible } from "../report/chart/html.js";
 import { renderSvgFile } from "../report/chart/svg-chart.js";
-import type { TestConfig } from "../config/config.js";
-import { readTerminalStyle, wrap } from "./verdict-text.js";
-import { DATABASES } from "../database/catalogue.js";
-import { runSweep } from "../experiment/run-sweep.js";
-import { handleShutdown } from "./signals.js";
-import { TimeEstimate, relativePath } from "./progress-text.js";
+import { writeFileAtomically, writeJson } from "../run/create-run.js";
+import { WORKLOADS } from "../workload/presets.js";
 import { EXIT, exitCodeOf, UsageError } from "./exit.js";
-import { SETTING_NAMES } from "../config/protocol-flags.js";
-import { PLAIN_VALUE, REFERENCE_DB } from "../config/external-test.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
-import { quoteArgument } from "../core/quote-argument.js";
-import {
-  type Databases,
-  addSweptOptions,
-  SWEPT_OPTIONS,
-  loadDatabases,
-  parseSetting,
-  readAxes,
-  type RunFlagValues,
-} from "./many-settings.js";
-import { formatCount, toKebabCase } from "../../checker/base/text.js";
+import { TimeEstimate, relativePath } from "./progress-text.js";
+import { handleShutdown } from "./signals.js";
+import { addHiddenOptions } from "./test-options.js";
+import { readTerminalStyle, wrap } from "./verdict-text.js";
 
 interface Flags {
   readonly runs?: string;
@@ -72,7 +72,7 @@ interface Flags {
   readonly json?: boolean;
   readonly quiet?: boolean;
   readonly db?: string;
-  readonly [flag: string]: RunFlagValues[string];
+  readonly [flag: string]: unknown;
 }
 
 /** Repeated values hide stale reads, so sweeps use distinct values by default. */
@@ -87,7 +87,7 @@ const REPEAT_MAX = 5;
 /** Simulated runs have no folder. So many of those with a violation are repeated to get a report. */
 const REPORTS_MAX = 20;
 
-export function sweepCommand(version: string): Command {
+export function sweepCommand(): Command {
   const command = new Command()
     .option("--runs <n>", "runs per setting and fault (default: 1; up to 5 if simulated runs have few writes)")
     .option("--jobs <n>", "parallel runs (default: 1, because more distort latencies; if simulated, one per core)")
@@ -98,7 +98,7 @@ export function sweepCommand(version: string): Command {
     .option("--out <dir>", "directory for the results", "runs")
     .option("--json", "print the summary as JSON")
     .option("--quiet", "print no progress");
-  return addSweptOptions(command)
+  return addHiddenOptions(command, SWEPT_OPTIONS)
     .addHelpText(
       "after",
       `
@@ -127,16 +127,16 @@ missing, 254 invalid input`,
       const listed = Object.keys(SWEPT_OPTIONS);
       allowOnly(command, "list", [...listed, "runs", "seed", "quiet"]);
       const added = flags.resume === undefined ? await addProjectDatabase(command) : [];
-      process.exitCode = await sweep(command.opts(), [...process.argv.slice(3), ...added], version);
+      process.exitCode = await sweep(command.opts(), [...process.argv.slice(3), ...added]);
     });
 }
 
-async function sweep(flags: Flags, args: readonly string[], version: string): Promise<number> {
+async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   const givenJobs = flags.jobs === undefined ? null : whole("--jobs", flags.jobs, JOBS_MAX);
   const quiet = flags.quiet === true || flags.json === true;
   const log = (line: string): void => void (quiet || process.stderr.write(`${line}\n`));
   const prepared =
-    flags.resume === undefined ? await planSweep(flags, args, version, log) : await readSweep(flags, flags.resume);
+    flags.resume === undefined ? await planSweep(flags, args, log) : await readSweep(flags, flags.resume);
   if (flags.list === true) {
     for (const setting of prepared.plan.settings) process.stdout.write(`${formatSetting(setting)}\n`);
     return EXIT.valid;
@@ -147,7 +147,14 @@ async function sweep(flags: Flags, args: readonly string[], version: string): Pr
     log(`\n${name}: stopping the runs in progress (repeat to exit immediately)`),
   );
   const jobs = givenJobs ?? (plan.fixed["simulate"] === undefined ? 1 : Math.min(JOBS_MAX, availableParallelism()));
-  const control = { dir, jobs, signal: shutdown.signal, log, mayRepeat: prepared.mayRepeat };
+  const control = {
+    dir,
+    jobs,
+    signal: shutdown.signal,
+    log,
+    mayRepeat: prepared.mayRepeat,
+    databases: prepared.databases,
+  };
   const report = await runAll(plan, prepared.tests, control).finally(() => shutdown.release());
   writeJson(join(dir, SWEEP_FILES.summary), report);
   writeFileAtomically(join(dir, SWEEP_FILES.page), await renderSweep(report));
@@ -179,10 +186,11 @@ function formatResult(dir: string, report: SweepReport): string {
 
 /** A setting of the plan, resolved. */
 interface PlannedSetting extends Described {
-  readonly config: TestConfig;
+  readonly config: TestSpec;
 }
 
 interface SweepControl {
+  readonly databases: Databases;
   readonly dir: string;
   readonly jobs: number;
   /** Whether simulated runs may be added for more samples. */
@@ -230,6 +238,7 @@ async function runAll(first: SweepPlan, tests: readonly PlannedSetting[], contro
 }
 
 interface Prepared {
+  readonly databases: Databases;
   /** Without an id, it has no folder yet. */
   readonly plan: SweepPlan | Omit<SweepPlan, "format" | "id" | "startedAt">;
   readonly tests: readonly PlannedSetting[];
@@ -243,9 +252,10 @@ async function readSweep(flags: Flags, dir: string): Promise<Prepared> {
   const foreign = [...findForeignFlags(plan), ...findUnnamedPrograms(settings, flags)];
   if (foreign.length > 0) throw new UsageError("cannot continue this sweep:", foreign);
   const problems = [...problemsOfPlot(flags.plot, plan)];
-  const tests = resolveSettings(await loadDatabases(settings), plan, problems);
+  const databases = await loadDatabases(settings);
+  const tests = resolveSettings(databases, plan, problems);
   if (problems.length > 0) throw new UsageError("cannot continue this sweep:", problems.slice(0, PROBLEMS_MAX));
-  return { plan, tests, mayRepeat: false };
+  return { plan, databases, tests, mayRepeat: false };
 }
 
 /** Appends each problem once, for the first setting that has it. */
@@ -256,18 +266,14 @@ function resolveSettings(
 ): readonly PlannedSetting[] {
   const known = new Set<string>();
   return settings.flatMap((setting) => {
-    const parsed = parseSetting(databases, { ...fixed, ...setting }, seed);
+    const parsed = planSetting(databases, { ...fixed, ...setting }, seed);
     if (parsed.ok) {
-      const { test, code } = parsed.value;
-      const { protocol } = test;
-      const guarantees = code.database.guarantees?.(test) ?? {};
-      if (protocol.mode !== "external")
-        return { config: test, database: `reference store, ${protocol.mode} mode`, guarantees };
-      const own = protocol.isBuiltIn === true ? (DATABASES[protocol.database]?.settings ?? {}) : {};
-      const meanings = Object.fromEntries(
-        Object.entries(own).map(([name, { about }]) => [`set ${name}`, { unit: about }]),
-      );
-      return { config: test, database: protocol.database, guarantees: { meanings, ...guarantees } };
+      const { test, database } = parsed.value;
+      return {
+        config: test,
+        database: test.database.title ?? test.database.name,
+        guarantees: database.guarantees(test.nemesis.faults),
+      };
     }
     for (const problem of parsed.problems) {
       if (!known.has(problem)) problems.push(`${problem} (${formatSetting(setting)})`);
@@ -280,74 +286,64 @@ function resolveSettings(
 /** The options that can choose a program. The directory may come from somebody else, so the user must repeat them. */
 const PROGRAM_OPTIONS = ["db", "dbBin", "dbImage", "hosts", "via", "set", "isolation"];
 
-const isBuiltIn = (db: string): boolean => db === REFERENCE_DB || Object.hasOwn(DATABASES, db);
-
 function findUnnamedPrograms(settings: readonly Setting[], flags: Flags): readonly string[] {
   const problems: string[] = [];
   const { axes, fixed } = readAxes(flags, problems);
+  const listValues = (all: readonly Setting[], field: string) => [...new Set(all.flatMap((one) => one[field] ?? []))];
   const given = [fixed, ...axes.flatMap(({ flag, values }) => values.map((value) => ({ [flag]: value })))];
-  const tested = settings.map((setting) => ({ db: REFERENCE_DB, ...setting }));
-  for (const option of PROGRAM_OPTIONS) {
-    const flag = `--${toKebabCase(option)}`;
-    const listValues = (all: readonly Setting[]) => [
-      ...new Set(all.flatMap((one) => toFlags(one)[option] ?? []).map(String)),
-    ];
-    const named = listValues(given);
+  const tested = settings.map((setting): Setting => ({ db: REFERENCE, ...setting }));
+  const fields = new Set(
+    [...given, ...tested].flatMap(Object.keys).filter((field) => PROGRAM_OPTIONS.includes(field.split(" ")[0]!)),
+  );
+  for (const field of fields) {
+    const named = listValues(given, field);
     for (const value of named)
-      if (!listValues(tested).includes(value)) problems.push(`${flag} ${value}: the sweep does not test it`);
+      if (!listValues(tested, field).includes(value))
+        problems.push(`${formatArguments({ [field]: value })}: the sweep does not test it`);
     // A user's definition may put a setting into a command. Built-in databases only accept listed values.
-    const isSetting = option === "set" || option === "isolation";
-    const isOwnOnly = option === "db" || isSetting;
-    const programs = listValues(tested.filter(({ db }) => !isOwnOnly || !isBuiltIn(db))).filter(
-      (value) => !isSetting || !PLAIN_VALUE.test(value.replace(/^[\w.-]+=/, "")),
-    );
+    const isSetting = field.startsWith("set ") || field === "isolation";
+    const risky = tested.filter(({ db = "" }) => !(field === "db" || isSetting) || !isBuiltIn(db));
+    const programs = listValues(risky, field).filter((value) => !isSetting || !PLAIN_VALUE.test(value));
     if (programs.every((value) => named.includes(value))) continue;
-    const written = programs.map((value) => value.replaceAll(",", "+"));
-    const args = (option === "set" ? written : [written.join(",")]).map((value) => `${flag} ${quoteArgument(value)}`);
-    problems.push(`${SWEEP_FILES.plan} has a ${flag} that can run a program; to allow it, add ${args.join(" ")}`);
+    const args = formatArguments({ [field]: programs.map((value) => value.replaceAll(",", "+")).join(",") });
+    problems.push(`${SWEEP_FILES.plan} has a ${args.split(" ")[0]} that can run a program; to allow it, add ${args}`);
   }
   return problems;
 }
 
-/** The directory may come from somebody else, so it may only contain flags that a sweep would store, and none in a value. */
-function findForeignFlags({ fixed, settings }: SweepPlan): readonly string[] {
-  const known = new Set([...Object.keys(SWEPT_OPTIONS), ...SETTING_NAMES]);
-  const used = [fixed, ...settings].flatMap((setting) => Object.entries(toFlags(setting)));
-  const problems = used.flatMap(([flag, values]) => {
-    const where = `${SWEEP_FILES.plan}: --${toKebabCase(flag)}`;
-    if (!known.has(flag)) return `${where} is not a flag of a sweep`;
-    const hidden = [values].flat().filter((value) => String(value).startsWith("--"));
-    return hidden.map((value) => `${where} has the value ${JSON.stringify(value)} (expected one that is no option)`);
-  });
-  return [...new Set(problems)];
-}
+/** The directory may come from somebody else, so it may only contain options that a sweep would store. */
+const findForeignFlags = ({ fixed, settings }: SweepPlan): readonly string[] =>
+  [...new Set([fixed, ...settings].flatMap(Object.keys))]
+    .filter((field) => field === "set" || !(field.split(" ")[0]! in SWEPT_OPTIONS))
+    .map((field) => `${SWEEP_FILES.plan}: --${toKebabCase(field)} is not a flag of a sweep`);
 
-async function planSweep(
-  flags: Flags,
-  args: readonly string[],
-  version: string,
-  log: (line: string) => void,
-): Promise<Prepared> {
+async function planSweep(flags: Flags, args: readonly string[], log: (line: string) => void): Promise<Prepared> {
   const problems: string[] = [];
   const repeat = whole("--runs", flags.runs ?? "1", 10_000);
   const seed =
     flags.seed === undefined ? Math.floor(Math.random() * 2 ** 31) : whole("--seed", flags.seed, 2 ** 32 - 1, 0);
-  const databases = await loadDatabases((flags.db?.split(",") ?? []).map((db) => ({ db: db.trim() })));
+  const databases = await loadDatabases((flags.db ?? REFERENCE).split(",").map((db) => ({ db: db.trim() })));
   const hasWorkload = [...databases.values()].some(
-    ({ workload, options, database }) =>
-      (workload ?? options?.workload) !== undefined || "maelstrom" in (database ?? {}),
+    (loaded) =>
+      (loaded.workload ?? loaded.options["workload"] ?? configureCluster(loaded, 0, [])?.database.workloads) !==
+      undefined,
   );
-  const isReference = (flags.db ?? REFERENCE_DB) === REFERENCE_DB;
+  const isReference = (flags.db ?? REFERENCE) === REFERENCE;
   const usual = isReference ? chooseUsualSweep(flags) : {};
-  const { axes, fixed } = readAxes(
-    {
-      ...(!hasWorkload && flags["workload"] === undefined && { workload: WORKLOAD, keys: KEYS }),
-      ...(isReference && defaultsForModes(flags)),
-      ...toFlags(usual),
-      ...flags,
-    },
+  const isDefault = !hasWorkload && flags["workload"] === undefined;
+  const read = readAxes(
+    { ...(isDefault && { workload: WORKLOAD }), ...(isReference && followersFor(flags)), ...usual, ...flags },
     problems,
   );
+  const { axes } = read;
+  const defaults = Object.entries({
+    ...(isDefault && { "set workload.keys": KEYS }),
+    ...(isReference && commonOperations(flags)),
+  });
+  const fixed: Setting = {
+    ...Object.fromEntries(defaults.filter(([field]) => !axes.some(({ flag }) => flag === field))),
+    ...read.fixed,
+  };
   const many = axes.reduce((all, { values }) => all * values.length, 1);
   if (many > SETTINGS_MAX) problems.push(`${many} settings: more than ${SETTINGS_MAX}`);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
@@ -355,20 +351,39 @@ async function planSweep(
   problems.push(...problemsOfPlot(flags.plot, { settings }));
   const tests = resolveSettings(databases, { fixed, settings, seed }, problems);
   if (problems.length > 0) throw new UsageError("invalid options:", problems.slice(0, PROBLEMS_MAX));
-  if (Object.keys(usual).length > 0) log(`no setting has several values, so adding ${toArguments(usual).join(" ")}`);
-  const given = [...args, ...toArguments(usual), ...(flags.seed === undefined ? ["--seed", String(seed)] : [])];
+  if (Object.keys(usual).length > 0) log(`no setting has several values, so adding ${formatArguments(usual)}`);
+  const given = [
+    ...args,
+    ...formatOptions(toOptions(usual)),
+    ...(flags.seed === undefined ? ["--seed", String(seed)] : []),
+  ];
   const command = ["npx kvtest sweep", ...given.map(quoteArgument)].join(" ");
-  const plan = { version, command, fixed, axes: axes.map(({ flag }) => flag), settings, repeat, seed };
-  return { plan, tests, mayRepeat: (flags.runs ?? usual["runs"]) === undefined };
+  const plan = {
+    version: readVersionOfKvtest(),
+    command,
+    fixed,
+    axes: axes.map(({ flag }) => flag),
+    settings,
+    repeat,
+    seed,
+  };
+  return { plan, databases, tests, mayRepeat: (flags.runs ?? usual["runs"]) === undefined };
 }
 
 /** If the user names nothing to compare: the sensible settings of the mode, under the usual faults. Given options stay. */
 function chooseUsualSweep(flags: Flags): Setting {
-  const { mode = CLUSTER_OPTIONS.mode.default, nodes, datacenters, hosts, network, nemesis, faults, set } = flags;
+  const { mode = "leader", nodes, datacenters, hosts, network, nemesis, faults, set } = flags;
   const usual = MODE_NAMES.filter((name) => name === mode).map((name) => MODES[name].sweep)[0];
-  const isComparing = readAxes(flags, []).axes.some(({ flag }) => !(flag in NEMESIS_OPTIONS));
+  const isComparing = readAxes(flags, []).axes.some(({ flag }) => !isAboutFaults(flag));
   const count = Number(nodes ?? usual?.nodes);
-  if (usual === undefined || isComparing || !(count > 1) || (datacenters ?? hosts ?? set) !== undefined) return {};
+  if (
+    usual === undefined ||
+    isComparing ||
+    !(count > 1) ||
+    (datacenters ?? hosts ?? Object.keys(splitSettings(normalizeOptions({ set }, () => undefined)).database)[0]) !==
+      undefined
+  )
+    return {};
   const axes = usual.axes(count);
   if (Object.keys(axes).some((option) => option in flags)) return {};
   const all = {
@@ -383,25 +398,24 @@ function chooseUsualSweep(flags: Flags): Setting {
   return Object.fromEntries(Object.entries(all).filter(([option]) => !(option in flags)));
 }
 
-const defaultsForModes = (flags: Flags): RunFlagValues => ({ ...followersFor(flags), ...commonOperations(flags) });
-
 /** The default workload uses only operations that all modes support, so that settings are comparable. */
-function commonOperations({ mode = CLUSTER_OPTIONS.mode.default, workload = WORKLOAD, mix, cas }: Flags): {
-  readonly cas?: false;
-} {
-  const workloads = typeof workload === "string" ? workload.split(",") : [];
-  if (mix !== undefined || cas !== undefined || !workloads.every((name) => Object.hasOwn(REGISTER_WORKLOADS, name)))
-    return {};
+function commonOperations({ mode = "leader", workload = WORKLOAD, set }: Flags): Setting {
+  const hasCas = String(workload)
+    .split(",")
+    .every((name) => WORKLOADS.get(name)?.options["cas"] !== undefined);
+  if (!hasCas || String(set).includes("workload.mix=")) return {};
   const modes = typeof mode === "string" ? mode.split(",").map((name) => name.trim()) : [];
-  return MODE_NAMES.some((name) => modes.includes(name) && MODES[name].cas !== "atomic") ? { cas: false } : {};
+  return MODE_NAMES.some((name) => modes.includes(name) && MODES[name].cas !== "atomic")
+    ? { "set workload.cas": "off" }
+    : {};
 }
 
 /** A write quorum with more followers than the default cluster has requires a larger cluster. */
-function followersFor({ mode = CLUSTER_OPTIONS.mode.default, nodes, writeQuorum }: Flags): { readonly nodes?: string } {
+function followersFor({ mode = "leader", nodes, writeQuorum }: Flags): { readonly nodes?: string } {
   if (mode !== "leader" || nodes !== undefined || typeof writeQuorum !== "string") return {};
   const values = parseValues(writeQuorum, false);
   const most = "problem" in values ? 0 : Math.max(0, ...values.map(Number).filter((value) => !Number.isNaN(value)));
-  return most < Number(CLUSTER_OPTIONS.nodes.default) ? {} : { nodes: String(most + 1) };
+  return most < DEFAULT_STORE_NODES ? {} : { nodes: String(most + 1) };
 }
 
 /** Problems that would prevent the plot, checked before anything runs. */
@@ -426,7 +440,7 @@ async function drawPlot(file: string, summary: SweepReport): Promise<void> {
 function whole(flag: string, text: string, max: number, min = 1): number {
   const problems: string[] = [];
   const value = parseValue(flag, text, integer({ min, max }), problems);
-  if (problems.length > 0) throw new UsageError("invalid options:", problems);
+  if (value === undefined) throw new UsageError("invalid options:", problems);
   return value;
 }
 

@@ -4,40 +4,59 @@
  */
 
 import { type Command, Option } from "commander";
-import { formatTable, toKebabCase } from "../../checker/base/text.js";
+import { formatTable, toKebabCase, invalidValue } from "../../checker/base/text.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
-import { invalidValue } from "../config/invalid-value.js";
-import { MODE_NAMES, MODES } from "../config/modes.js";
-import { NEMESIS_OPTIONS } from "../config/nemesis-flags.js";
-import type { OptionSpec, OptionSpecs } from "../config/option.js";
-import { findModes, SHARED_SETTINGS } from "../config/protocol-flags.js";
-import { WORKLOAD_FLAGS } from "../config/workload-flags.js";
+import { FAULT_SETTINGS, findKinds } from "../config/faults.js";
+import {
+  NEMESIS_OPTIONS,
+  type GivenOptions,
+  TEST_OPTIONS,
+  normalizeOptions,
+  WORKLOAD_PREFIX,
+} from "../config/options.js";
+import { type Options, readMeta } from "../option.js";
+import { MODE_NAMES, MODES } from "../reference/modes/modes.js";
+import { findModes, SHARED_SETTINGS } from "../reference/settings.js";
 import { type PlantedBug, PLANTED_BUGS } from "../replica/protocol/planted-bugs.js";
-import { WORKLOADS } from "../workload/workload.js";
+import { WORKLOADS } from "../workload/presets.js";
 import { UsageError } from "./exit.js";
 import { collectValues, filterHelp, joinValues } from "./given-options.js";
 
 export const OUTPUT_GROUP = "Output:";
 const MORE_GROUP = "More options:";
 
-export function addOptions(command: Command, specs: OptionSpecs): Command {
-  for (const [name, spec] of Object.entries(specs)) {
-    const { type, alias, no, placeholder = type.placeholder } = spec;
-    const flag = toKebabCase(name);
-    const option = new Option(
-      `${alias === undefined ? "" : `--${alias}, `}--${flag} ${placeholder}`.trim(),
-      describe(spec),
+export function addOptions(command: Command, options: Options): Command {
+  for (const [name, schema] of Object.entries(options)) {
+    const { alias, placeholder = "", form } = readMeta(schema);
+    const flag = new Option(
+      `${alias === undefined ? "" : `--${alias}, `}--${toKebabCase(name)} ${placeholder}`.trim(),
+      describe(schema),
     );
-    if (type.form === "repeated") option.argParser(collectValues);
-    if (type.form === "list") option.argParser(joinValues);
-    command.addOption(option);
-    if (no !== undefined) command.option(`--no-${flag}`, no);
+    if (form === "pairs") flag.argParser(collectValues);
+    if (form === "list") flag.argParser(joinValues);
+    command.addOption(flag);
   }
   return command;
 }
 
-const describe = (spec: OptionSpec): string =>
-  spec.default === undefined ? spec.help : `${spec.help} (default: ${spec.default})`;
+/** Adds them to a command whose own options are the only ones in its help. */
+export const addHiddenOptions = (command: Command, options: Options): Command =>
+  filterHelp(addOptions(command, options), (option) => !(option.attributeName() in options));
+
+/** The flags on the command line that are options of a test. @throws UsageError for a `--set` without a name or with two values */
+export function readTestFlags(flags: object): GivenOptions {
+  const problems: string[] = [];
+  const given = Object.entries(flags).filter(([name]) => name in TEST_OPTIONS);
+  const options = normalizeOptions(Object.fromEntries(given), (problem) => problems.push(problem));
+  if (problems.length > 0) throw new UsageError("invalid options:", problems);
+  return options;
+}
+
+function describe(schema: Options[string]): string {
+  const { default: usual } = readMeta(schema);
+  const shown = typeof usual === "boolean" ? (usual ? "on" : "off") : usual;
+  return shown === undefined ? `${schema.description}` : `${schema.description} (default: ${shown})`;
+}
 
 /** The flag and its values that an option requires. */
 interface Topic {
@@ -49,8 +68,6 @@ interface Topic {
 function topicOf(name: string): Topic | null {
   const modes = findModes(name);
   if (modes.length > 0) return { flag: "mode", values: modes };
-  const workloads = WORKLOAD_FLAGS.get(name);
-  if (workloads !== undefined) return { flag: "workload", values: [...workloads.keys()] };
   return name in NEMESIS_OPTIONS && name !== "nemesis" && name !== "faults" ? { flag: "nemesis", values: [] } : null;
 }
 
@@ -60,10 +77,10 @@ function headingOf(topic: Topic | null): string {
 }
 
 /** Groups the options and shortens `--help`. To be called when the command has all its options. */
-export function shortenHelp(command: Command, specs: OptionSpecs, examples: string): Command {
+export function shortenHelp(command: Command, specs: Options, examples: string): Command {
   for (const option of command.options) {
     const name = option.attributeName();
-    option.helpGroupHeading ||= specs[name]?.group ?? headingOf(topicOf(name));
+    option.helpGroupHeading ||= (specs[name] && readMeta(specs[name]).group) ?? headingOf(topicOf(name));
   }
   const isAll = (): boolean => command.args.includes("--all");
   const valuesOf = (flag: Topic["flag"]): readonly string[] =>
@@ -81,15 +98,27 @@ export function shortenHelp(command: Command, specs: OptionSpecs, examples: stri
     const parts = [
       ...modes.map((mode) => formatSettings(`--mode ${mode}`, MODES[mode].settings)),
       modes.length === 0 ? "" : formatSettings("all modes", SHARED_SETTINGS),
+      ...[...WORKLOADS]
+        .filter(([name]) => "workload" in specs && (isAll() || valuesOf("workload").includes(name)))
+        .map(([name, { options }]) => formatSettings(`--workload ${name}`, options, WORKLOAD_PREFIX)),
+      "nemesis" in specs
+        ? formatSettings("faults", selectFaultSettings(isAll() ? DRAWN_KINDS : valuesOf("nemesis")))
+        : "",
       "nemesis" in specs && (isAll() || valuesOf("nemesis").length > 0) ? FAULTS_HELP : "",
     ];
     return parts.filter(Boolean).join("\n") || examples;
   });
 }
 
-function formatSettings(owner: string, settings: OptionSpecs): string {
+const selectFaultSettings = (kinds: readonly string[]): Options =>
+  Object.fromEntries(
+    Object.entries(FAULT_SETTINGS).filter(([name]) => findKinds(name).some((kind) => kinds.includes(kind))),
+  );
+
+function formatSettings(owner: string, settings: Options, prefix = ""): string {
   const lines = Object.entries(settings).map(
-    ([name, spec]) => `\n  --set ${toKebabCase(name)}=${spec.type.placeholder}\n      ${describe(spec)}`,
+    ([name, schema]) =>
+      `\n  --set ${prefix}${toKebabCase(name)}=${readMeta(schema).placeholder}\n      ${describe(schema)}`,
   );
   return lines.length === 0 ? "" : `\nSettings of ${owner}:${lines.join("")}`;
 }
@@ -106,7 +135,7 @@ A schedule file, faults.yaml:
 
 /** What clients do, and which violations that finds. `kvtest run --workload` prints this list. */
 export function formatWorkloads(): string {
-  const rows = Object.entries(WORKLOADS).map(([name, { operations, finds }]) => [name, operations, finds]);
+  const rows = [...WORKLOADS].map(([name, { operations, finds }]) => [name, operations, finds]);
   return `${formatTable([["WORKLOAD", "OPERATIONS", "FINDS"], ...rows]).join("\n")}\n`;
 }
 

@@ -1,11 +1,12 @@
 /** Writes the report of a checked run or history as a page. */
 
 import { basename } from "node:path";
-import { isDirectory, writeFileAtomically } from "../run/archive.js";
+import type { CheckResult } from "../check/check-path.js";
+import { renderReport } from "../report/report.js";
+import { isDirectory } from "../run/archive.js";
+import { writeFileAtomically } from "../run/create-run.js";
 import { readNodeLogs } from "../run/node-logs.js";
 import { readMessages, readTraces } from "../run/run-directory.js";
-import { renderReport } from "../report/report.js";
-import type { CheckResult } from "../check/check-path.js";
 
 /** `path`: the run directory or history, or - for standard input. */
 export async function writeReport(file: string, path: string, result: CheckResult): Promise<void> {

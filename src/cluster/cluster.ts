@@ -4,33 +4,26 @@
  */
 
 import { once } from "node:events";
-import { setTimeout as sleep } from "node:timers/promises";
 import { join, resolve } from "node:path";
 import type { Duplex } from "node:stream";
-import {
-  CLIENTS,
-  type Fault,
-  type UndoJournal,
-  type Links,
-  REAL_TIME,
-  type System,
-  type Target,
-} from "../../nemesis/index.js";
-import { createBypassWatcher } from "../../nemesis/network/bypass.js";
-import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
-import { poll } from "../../nemesis/timeout.js";
-import type { Address, Endpoint } from "../core/endpoint.js";
-import type { NodeSpec } from "../definition/database.js";
-import type { TestCluster } from "../core/test-cluster.js";
-import { type DatacenterConfig, distanceBetween } from "../config/datacenters.js";
-import type { NodeHardware } from "./node-hardware.js";
-import { type Host, openLocalHost } from "./local-host.js";
-import { ClusterNode, NodeStartError } from "./node.js";
-import type { NodeProgram, RunningNode } from "./node-program.js";
-import type { NetworkKind } from "../core/network.js";
-import type { RemoteHost } from "./remote-host.js";
-import { openClusterNetwork, type ClusterNetwork } from "./network.js";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeExit } from "../../checker/run/run-record.js";
+import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
+import { CLIENTS, type Fault, type UndoJournal, type Links, REAL_TIME, type System, type Target } from "../../nemesis/index.js";
+import { createBypassWatcher } from "../../nemesis/network/bypass.js";
+import { poll } from "../../nemesis/timeout.js";
+import type { StartContext } from "../core/database.js";
+import { type DatacenterConfig, distanceBetween } from "../core/datacenters.js";
+import type { Address, Endpoint } from "../core/endpoint.js";
+import type { NetworkKind } from "../core/network.js";
+import type { TestCluster } from "../core/test-cluster.js";
+import type { NodeSpec } from "./launch.js";
+import { type Host, openLocalHost } from "./local-host.js";
+import { openClusterNetwork, type ClusterNetwork } from "./network.js";
+import type { NodeHardware } from "./node-hardware.js";
+import type { NodeProgram, RunningNode } from "./node-program.js";
+import { ClusterNode, NodeStartError } from "./node.js";
+import type { RemoteHost } from "./remote-host.js";
 
 const REMOVED = "it was removed from the cluster";
 
@@ -399,3 +392,23 @@ async function openHardware(
     throw error;
   }
 }
+
+/** The options of a cluster of processes that do not depend on its database. */
+export const describePlacement = ({
+  test,
+  dir,
+  journal,
+  faults,
+  hosts,
+  recordMessages,
+}: StartContext): ClusterOptions => ({
+  nodes: test.nodes,
+  network: test.network,
+  datacenters: test.datacenters,
+  faults,
+  dir,
+  journal,
+  // `connectHosts` opened them.
+  hosts: hosts as readonly RemoteHost[] | undefined,
+  recordMessages,
+});

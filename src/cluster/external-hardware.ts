@@ -5,32 +5,22 @@
 
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import {
-  damageFiles,
-  createFailingCalls,
-  type FaultKind,
-  createFakeClock,
-  createSlowDisk,
-  openDataDisk,
-  openSmallDisk,
-  wipeFolder,
-} from "../../nemesis/index.js";
-import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
 import { type DataDisk, explainNoDataDisk } from "../../nemesis/host/data-disk.js";
-import { createDraw } from "../../nemesis/schedule/draw.js";
 import { removeFaketimeFiles } from "../../nemesis/host/faketime.js";
+import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
 import { canMount } from "../../nemesis/host/privileges.js";
 import type { SlowDisk } from "../../nemesis/host/slow-disk.js";
-import { HostError } from "./host-error.js";
+import { damageFiles, createFailingCalls, type FaultKind, createFakeClock, createSlowDisk, openDataDisk, openSmallDisk, wipeFolder } from "../../nemesis/index.js";
+import { createDraw } from "../../nemesis/schedule/draw.js";
 import type { Address } from "../core/endpoint.js";
-import type { HardwareFaultConfig, LaunchCommand, NodeSpec, Probe } from "../definition/database.js";
+import { HostError } from "../core/usage-error.js";
 import { locateInRoot } from "../definition/container-root.js";
-import { readProbe } from "../definition/probe.js";
+import type { HardwareAccess, LaunchCommand, NodeSpec } from "./launch.js";
 import type { HardwareFaults, NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
 
 export interface ExternalHardwareOptions extends NodeHardwareOptions {
   readonly spec: NodeSpec;
-  readonly config: HardwareFaultConfig;
+  readonly config: HardwareAccess;
   /** The kinds of faults in the schedule. */
   readonly faultKinds: ReadonlySet<FaultKind>;
   /** The run directory. Clock settings, file copies and pipes are kept in its subdirectory `hardware/`. */
@@ -104,7 +94,7 @@ function createClock(options: ExternalHardwareOptions, address: Address): Hardwa
   };
 }
 
-type Disk = NonNullable<HardwareFaultConfig["disk"]>;
+type Disk = NonNullable<HardwareAccess["disk"]>;
 
 async function openDisk(
   options: ExternalHardwareOptions,
@@ -183,7 +173,7 @@ function createFileFaults(
 
 const PROBE_TIMEOUT_MS = 2_000;
 
-const read = (probe: Probe, address: Address): Promise<number> => readProbe(probe, address, PROBE_TIMEOUT_MS);
+const read = (probe: NonNullable<HardwareAccess["readClock"]>, address: Address): Promise<number> => probe(address, PROBE_TIMEOUT_MS);
 
 /**
  * Starts the program through `env`, so that the libraries are loaded into the program only, and not into the command that

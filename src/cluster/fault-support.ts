@@ -13,7 +13,7 @@ import { explainMissingKind } from "../../nemesis/inject/capabilities.js";
 import { NETEM_DISTRIBUTIONS } from "../../nemesis/network/traffic-control.js";
 import { CUT_MODES } from "../../nemesis/system.js";
 import type { NetworkKind } from "../core/network.js";
-import type { NodeAction } from "../definition/database.js";
+import type { NodeAction } from "./launch.js";
 
 /** How clock faults and disk errors are injected into the nodes of an external database. Absent: they cannot be. */
 export interface ExternalHardware {
@@ -127,3 +127,9 @@ function explainMissingTool(tool: NonNullable<ExternalHardware["clock" | "disk"]
     return findExecutable("fiu-run") === null || findExecutable("fiu-ctrl") === null ? "libfiu is not installed" : null;
   return process.platform === "linux" ? null : "mounting an in-memory disk requires Linux";
 }
+
+/** For nodes whose disk faults need libfiu. `faults`: the kinds of a test. */
+export const findPreloadConflict = (faults: readonly string[]): readonly string[] =>
+  faults.includes("clock") && faults.includes("disk")
+    ? ["clock, disk: libfaketime and libfiu cannot be loaded into the same program; use separate tests"]
+    : [];

@@ -4,20 +4,20 @@ import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from "node:
 import { dirname, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createProcessTarget, type UndoJournal } from "../../nemesis/index.js";
-import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
+import { errorMessage } from "../../checker/base/text.js";
 import type { NodeProcesses } from "../../nemesis/host/node-processes.js";
+import { packageFile } from "../../nemesis/host/package-file.js";
 import type { ProcessTarget } from "../../nemesis/host/process-group.js";
 import { type ProgramOptions, type StartedProgram, startProgram } from "../../nemesis/host/sandbox.js";
-import { HostError } from "./host-error.js";
-import { errorMessage } from "../../checker/base/text.js";
 import { listensAt, listSockets, readSocketTable } from "../../nemesis/host/sockets.js";
+import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
+import { createProcessTarget, type UndoJournal } from "../../nemesis/index.js";
 import type { Address } from "../core/endpoint.js";
-import type { LaunchCommand } from "../definition/database.js";
+import { HostError } from "../core/usage-error.js";
 import { Guardian } from "./guardian.js";
+import type { LaunchCommand } from "./launch.js";
 import { createReferenceHardware, type ReferenceHardware } from "./reference-hardware.js";
 import { prepareWithoutRoot } from "./without-root.js";
-import { packageFile } from "../../nemesis/host/package-file.js";
 
 /** How often a node whose first process has ended is asked whether anything else still runs for it. */
 const END_POLL_INTERVAL_MS = 50;

@@ -2,17 +2,17 @@
 
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
+import { errorMessage } from "../../checker/base/text.js";
+import { USER_ID } from "../../nemesis/host/privileges.js";
 import { CLIENTS, type Network, openLinks, openNamespaces, type Fault } from "../../nemesis/index.js";
-import type { Framing } from "../../nemesis/network/message-faults.js";
+import { formatAdmissionRules } from "../../nemesis/network/firewall.js";
 import { KernelNetwork } from "../../nemesis/network/kernel-network.js";
+import type { Framing } from "../../nemesis/network/message-faults.js";
 import type { LinkMessage } from "../../nemesis/network/message-log.js";
 import type { Address } from "../core/endpoint.js";
-import { USER_ID } from "../../nemesis/host/privileges.js";
-import { formatAdmissionRules } from "../../nemesis/network/firewall.js";
-import type { DatabaseDefinition } from "../definition/database.js";
 import type { NetworkKind } from "../core/network.js";
-import { errorMessage } from "../../checker/base/text.js";
-import { HostError } from "./host-error.js";
+import { HostError } from "../core/usage-error.js";
+import type { ClusterDefinition } from "./launch.js";
 import type { NodePlacement } from "./local-host.js";
 import { HAS_PRIVATE_NETWORK } from "./private-network.js";
 import { findOwnAddress, type RemoteHost } from "./remote-host.js";
@@ -44,7 +44,7 @@ interface ClusterNetworkOptions {
   /** Whether the nodes can listen on and connect to Unix sockets. Links then offer them too. */
   readonly unixSockets: boolean;
   /** Default: anybody may connect. */
-  readonly closed?: DatabaseDefinition["closed"];
+  readonly closed?: ClusterDefinition["closed"];
   /** The ports of nodes that may assume that they all run on 127.0.0.1. Default: they do not. */
   readonly loopbackPorts?: readonly number[];
   /** Whether links record messages. */

@@ -1,7 +1,7 @@
 /** Hardware faults of a node: the clock, the disk and the files of the machine that it runs on. */
 
 import type { UndoJournal, Target } from "../../nemesis/index.js";
-import type { LaunchCommand } from "../definition/database.js";
+import type { LaunchCommand } from "./launch.js";
 import type { ReadyLine } from "./local-host.js";
 
 export type HardwareFaults = Partial<

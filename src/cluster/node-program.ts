@@ -3,7 +3,7 @@
 import type { Framing } from "../../nemesis/network/message-faults.js";
 import type { System } from "../../nemesis/index.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
-import type { DatabaseDefinition, LaunchCommand, NodeSpec } from "../definition/database.js";
+import type { ClusterDefinition, LaunchCommand, NodeSpec } from "./launch.js";
 import type { NodeDefinition } from "../definition/nodes.js";
 import type { NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
 import type { NodeLaunch, ReadyLine } from "./local-host.js";
@@ -18,7 +18,7 @@ export interface NodeProgram {
   readonly readyBy: "ready line" | "polling";
   readonly readyTimeoutMs: number;
   /** Default: a replica that starts at once and must not exit by itself. */
-  describeNode?(name: string): NodeDefinition & Pick<DatabaseDefinition, "mayExit">;
+  describeNode?(name: string): NodeDefinition & Pick<ClusterDefinition, "mayExit">;
   /** Whether the node answers. `nodeAddress` is its own port, `clientAddress` the link that clients use. Never rejects. */
   isReady(
     at: { readonly name: string; readonly nodeAddress: Address; readonly clientAddress: Address },
@@ -35,7 +35,7 @@ export interface NodeProgram {
   /** Whether the nodes may assume that they all run on 127.0.0.1. Default: false. */
   readonly expectsLoopback?: boolean;
   /** Default: anybody may connect. */
-  readonly closed?: DatabaseDefinition["closed"];
+  readonly closed?: ClusterDefinition["closed"];
   /** Sets up the hardware faults of a node. @throws when this machine does not support them */
   openHardware(spec: NodeSpec, options: NodeHardwareOptions): Promise<NodeHardware>;
   /** Finds the current leader among the running nodes; null: the program has no leader, or cannot report it. */

@@ -2,17 +2,16 @@
 
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { NodeExit } from "../../checker/run/run-record.js";
 import type { ProcessState, ProcessTarget } from "../../nemesis/host/process-group.js";
 import type { Address } from "../core/endpoint.js";
 import { hideSecrets } from "../core/secrets.js";
 import { findMissingDependency } from "../definition/container.js";
-import type { NodeSpec } from "../definition/database.js";
-import type { ReadyLine } from "./local-host.js";
 import { formatLastOutput, formatListeners } from "./explain-not-ready.js";
+import type { NodeSpec } from "./launch.js";
+import type { ReadyLine, ExitStatus, NodePlacement, NodeRunner } from "./local-host.js";
 import type { NodeHardware } from "./node-hardware.js";
-import type { ExitStatus, NodePlacement, NodeRunner } from "./local-host.js";
 import type { NodeProgram } from "./node-program.js";
-import type { NodeExit } from "../../checker/run/run-record.js";
 
 const POLL_INTERVAL_MS = 30;
 const POLL_TIMEOUT_MS = 1000;

@@ -1,24 +1,21 @@
 /**
- * Starts kvtest again in network and mount namespaces of its own, and for an ordinary user in a user namespace. There it may
+ * Starts a process of kvtest in network and mount namespaces of its own, and for an ordinary user in a user namespace. There it may
  * give each node a network, and nobody else on the machine can connect to the nodes. The clients must be there too, and a
  * running process with threads cannot enter a user namespace.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { addHosts, explainNoSandbox, listUserOptions } from "../../nemesis/host/sandbox.js";
-import { findExecutable, runSystemTool } from "../../nemesis/host/run-program.js";
-import { ALLOW_TRANSLATION, NAMESPACE_PROGRAMS, privateHostOf } from "../../nemesis/network/namespaces.js";
 import { errorMessage } from "../../checker/base/text.js";
-import type { NetworkKind } from "../core/network.js";
-import { NODES_MAX } from "../config/flags.js";
+import { findExecutable, runSystemTool } from "../../nemesis/host/run-program.js";
+import { addHosts, explainNoSandbox, listUserOptions } from "../../nemesis/host/sandbox.js";
+import { ALLOW_TRANSLATION, NAMESPACE_PROGRAMS, privateHostOf } from "../../nemesis/network/namespaces.js";
+import { NODES_MAX } from "../core/test-spec.js";
 
 /** The number of the process that waits outside. Children inherit it, but they have another parent. */
 const VARIABLE = "KVTEST_OUTSIDE";
 
 export const HAS_PRIVATE_NETWORK = process.env[VARIABLE] === String(process.ppid);
-
-export const DEFAULT_EXTERNAL_NETWORK: NetworkKind = HAS_PRIVATE_NETWORK ? "namespaces" : "links";
 
 /** Containers protect /proc/sys. Shared mounts let nodes see the disks that are mounted and unmounted later. */
 const SET_UP = `
@@ -40,16 +37,17 @@ const enter = (script: string): readonly string[] => [
   "kvtest",
 ];
 
-/** Runs the command line of this process. The child is killed when this process ends, and has a channel for messages. */
-export function restartInPrivateNetwork(env: { readonly [name: string]: string }): ChildProcess {
+/** Runs Node.js with these arguments. The child is killed when this process ends, and has a channel for messages. */
+export function startInPrivateNetwork(args: readonly string[], env: { readonly [name: string]: string }): ChildProcess {
   // Nodes may tell clients their host names.
   const hosts = Array.from({ length: NODES_MAX }, (_, i) => `${privateHostOf(i)} n${i + 1}`).join("\n");
   // Unless this process has ended before the signal was arranged.
   const script = `${addHosts(`"${hosts}"`)}\nexec setpriv --pdeathsig KILL sh -c '[ $PPID = $${VARIABLE} ] && exec "$@"' sh "$@"`;
   // Detached: it must get Ctrl-C only once, from this process.
-  return spawn("unshare", [...enter(script), process.execPath, ...process.execArgv, ...process.argv.slice(1)], {
+  return spawn("unshare", [...enter(script), process.execPath, ...args], {
     env: { ...process.env, ...env, [VARIABLE]: String(process.pid) },
     stdio: ["inherit", "inherit", "inherit", "ipc"],
+    serialization: "advanced",
     detached: true,
   });
 }

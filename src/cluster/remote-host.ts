@@ -7,15 +7,15 @@
  */
 
 import { spawn } from "node:child_process";
-import { packageFile } from "../../nemesis/host/package-file.js";
 import { appendFileSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { text as readAll } from "node:stream/consumers";
+import { packageFile } from "../../nemesis/host/package-file.js";
 import type { ProcessTarget } from "../../nemesis/host/process-group.js";
+import { HostError } from "../core/usage-error.js";
 import type { AgentCall, AgentReply, HostAgent, HostDescription } from "./host-agent.js";
-import { HostError } from "./host-error.js";
 import type { Host, NodeRunner } from "./local-host.js";
 import type { ReferenceHardware } from "./reference-hardware.js";
 

@@ -4,7 +4,7 @@ import { chmodSync, existsSync, lchownSync, readdirSync, realpathSync, statSync 
 import { basename, delimiter, dirname, isAbsolute, join, relative } from "node:path";
 import { AS_USER, canChangeUser, canMount, USER_ID } from "../../nemesis/host/privileges.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import { HostError } from "./host-error.js";
+import { HostError } from "../core/usage-error.js";
 
 /**
  * Covers each folder that the user cannot enter, such as /root, with an empty one, and shows there only what the program needs.

@@ -25,3 +25,26 @@ export interface Client {
 
 /** Opens the client of a thread. Connections are made by the first operation that needs them. */
 export type OpenClient = (thread: number) => Client;
+
+/** An HTTP request to a node, and its reply. */
+export interface Exchange {
+  readonly node: string;
+  readonly request: {
+    readonly method: string;
+    readonly path: string;
+    readonly headers: { readonly [name: string]: string };
+    readonly body: string;
+  };
+  /** Null: none came, for the reason in `error`. */
+  readonly reply: HttpReply | null;
+  readonly error?: string;
+  readonly tookMs: number;
+}
+
+/** All keys of all runs begin with it, and so do the names of their tables and queues. */
+export const OWN_PREFIX = "kvtest";
+
+export interface HttpReply {
+  readonly status: number;
+  readonly text: string;
+}

@@ -10,3 +10,17 @@ export class UsageError extends Error {
     this.problems = problems;
   }
 }
+
+/** A host that cannot be used, or was lost. In a file of its own, because every command loads it. */
+export class HostError extends Error {}
+
+/** Whether the user or the environment is at fault, and not kvtest. */
+export const isUsageError = (error: unknown): error is Error =>
+  error instanceof UsageError || error instanceof HostError || isModelError(error) || isSystemError(error);
+
+/** Whether the operating system refused something, such as `EACCES: permission denied, mkdir 'runs'`. */
+const isSystemError = (error: unknown): error is Error =>
+  error instanceof Error && ("syscall" in error || isSystemError(error.cause));
+
+/** By name, because a user's file may have loaded another copy of the class. */
+const isModelError = (error: unknown): error is Error => error instanceof Error && error.name === "ModelError";

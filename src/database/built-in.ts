@@ -1,15 +1,25 @@
 /** What kvtest knows about a database that it can test without a definition from the user. */
 
 import { randomBytes } from "node:crypto";
-import type { ConfigurableDatabase, LaunchCommand } from "../definition/database.js";
+import type { LaunchCommand } from "../cluster/launch.js";
+import type { DatabasePreset, DatabaseDefinition } from "../definition/database.js";
+import { type Options, type Values, createPreset } from "../option.js";
 
-export interface BuiltInDatabase extends ConfigurableDatabase {
+export type KnownDatabase<Shape extends Options = Options> = DatabasePreset<Shape> & {
   /** What kvtest has found. `test/soak/databases.soak.ts` repeats these runs and updates the table in README.md. */
   readonly results: readonly KnownResult[];
-}
+};
+
+export const defineKnownDatabase = <Shape extends Options>(
+  name: string,
+  known: Pick<KnownDatabase, "results"> & {
+    readonly settings: Shape;
+    readonly define: (settings: Values<Shape>) => DatabaseDefinition;
+  },
+): KnownDatabase<Shape> => Object.assign(createPreset(name, known.settings, known.define), { results: known.results });
 
 /** Real servers are slower than the reference store. Distinct values show every lost write. */
-export const RUN_FLAGS = { rate: "200", workload: "unique-register" } as const;
+export const RUN_DEFAULTS = { rate: 200, workload: "unique-register" } as const;
 
 /** `script`: for sh, run in `dataDir`. */
 export const runScript = (dataDir: string, script: string): LaunchCommand => ({
@@ -33,7 +43,7 @@ export class Password {
   }
 }
 
-interface KnownResult {
+export interface KnownResult {
   /** Of `kvtest run`, in addition to --db. */
   readonly flags: string;
   /** The violation; null: the run is valid. */

@@ -1,6 +1,6 @@
 /** The databases that kvtest can start and test without further definitions. */
 
-import type { BuiltInDatabase } from "./built-in.js";
+import type { KnownDatabase } from "./built-in.js";
 import { etcd } from "./etcd.js";
 import { galera } from "./galera.js";
 import { mongodb } from "./mongodb.js";
@@ -12,7 +12,7 @@ import { rabbitmq } from "./rabbitmq.js";
 import { redis, valkey } from "./redis.js";
 import { zookeeper } from "./zookeeper.js";
 
-export const DATABASES: { readonly [name: string]: BuiltInDatabase } = {
+const KNOWN = {
   etcd,
   redis,
   valkey,
@@ -25,3 +25,8 @@ export const DATABASES: { readonly [name: string]: BuiltInDatabase } = {
   zookeeper,
   rabbitmq,
 };
+
+export type KnownDatabaseName = keyof typeof KNOWN;
+
+// Each validates what it is called with.
+export const DATABASES = new Map(Object.entries(KNOWN)) as unknown as ReadonlyMap<string, KnownDatabase>;

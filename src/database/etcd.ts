@@ -11,32 +11,34 @@ import {
   type NamedAddress,
   type WatchOptions,
 } from "../definition/database.js";
-import { type BuiltInDatabase, RUN_FLAGS } from "./built-in.js";
+import { setting } from "../option.js";
+import { RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
 
 const PEER_PORT = 2380;
 const STATUS_TIMEOUT_MS = 500;
 const CHANGE_TIMEOUT_MS = 7_000;
 const MAINTENANCE_TIMEOUT_MS = 20_000;
 
-export const etcd: BuiltInDatabase = {
+/** etcd as kvtest starts it. Call it with its settings. */
+export const etcd = defineKnownDatabase("etcd", {
   settings: {
-    reads: {
-      values: ["linearizable", "serializable"],
-      about: "serializable: a node answers reads from its own state, which may be old",
-    },
-    "snapshot-count": { values: ["100000", "100", "10"], about: "entries between two snapshots" },
+    reads: setting("serializable: a node answers reads from its own state, which may be old", [
+      "linearizable",
+      "serializable",
+    ]),
+    "snapshot-count": setting("entries between two snapshots", ["100000", "100", "10"]),
   },
   results: [
     { flags: "--nemesis partition,kill", found: null },
     { flags: "--nemesis kill --target all", found: null },
-    { flags: "--nemesis membership,partition", found: null },
+    { flags: "--nemesis remove,partition", found: null },
     { flags: "--workload list-append --nemesis partition,pause", found: null },
     { flags: "--set reads=serializable --expect linearizable --nemesis partition", found: "stale reads" },
     { flags: "--workload watch --nemesis partition,kill", found: null },
     { flags: "--workload lock --nemesis partition,kill,pause", found: null },
     {
       flags:
-        '--workload lock --no-fencing --expect lock --faults "at 1s pause n1 for 4s; at 6s pause n2 for 4s; at 11s pause n3 for 4s" --time-limit 16',
+        '--workload lock --set workload.fencing=off --expect lock --faults "at 1s pause n1 for 4s; at 6s pause n2 for 4s; at 11s pause n3 for 4s" --time-limit 16',
       found: "two holders of a lock",
     },
   ],
@@ -66,7 +68,7 @@ export const etcd: BuiltInDatabase = {
       return { command: "etcd", args, cwd: dataDir };
     },
     ready: { http: "/health" },
-    run: RUN_FLAGS,
+    run: RUN_DEFAULTS,
     campaign: {
       failoverMs: 1500,
       nodes: [3, 1, 3],
@@ -96,7 +98,7 @@ export const etcd: BuiltInDatabase = {
     promises: reads === "serializable" ? { registers: null, transactions: "serializable" } : {},
     client: ({ host, port }) => createClient(`http://${host}:${port}/v3/`, reads === "serializable"),
   }),
-};
+});
 
 const peerUrlOf = (host: string): string => `http://${host}:${PEER_PORT}`;
 

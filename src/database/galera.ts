@@ -1,10 +1,12 @@
 /** MariaDB with Galera: every node takes writes. */
 
+import type { NodeSpec } from "../cluster/launch.js";
 import type { Address } from "../core/endpoint.js";
-import type { DatabaseDefinition, NodeSpec } from "../definition/database.js";
+import type { DatabaseDefinition } from "../definition/database.js";
 import { findProgram } from "../definition/installed-program.js";
-import { type BuiltInDatabase, RUN_FLAGS, runScript } from "./built-in.js";
-import { FLUSH_LOG, formatOptions, MYSQL_DIALECT, openMysqlSession, queryOnce } from "./mysql-session.js";
+import { setting } from "../option.js";
+import { RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
+import { FLUSH_LOG, formatServerOptions, MYSQL_DIALECT, openMysqlSession, queryOnce } from "./mysql-session.js";
 import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";
 
 /** The node that creates the cluster. All other starts join it. */
@@ -22,17 +24,19 @@ const PROMISED_ISOLATION: { readonly [isolation: string]: string } = {
 };
 
 const SERVER_SETTINGS = {
-  innodb_snapshot_isolation: { values: ["0", "1"], about: "1: InnoDB detects lost updates" },
-  wsrep_sync_wait: { values: ["0", "1", "15"], about: "1, 15: reads wait until the node has all earlier writes" },
+  innodb_snapshot_isolation: setting("1: InnoDB detects lost updates", ["0", "1"]),
+  wsrep_sync_wait: setting("1, 15: reads wait until the node has all earlier writes", ["0", "1", "15"]),
   innodb_flush_log_at_trx_commit: FLUSH_LOG,
 } as const;
 
-export const galera: BuiltInDatabase = {
+/** galera as kvtest starts it. Call it with its settings. */
+export const galera = defineKnownDatabase("galera", {
   settings: {
-    isolation: {
-      values: ["repeatable-read", "read-committed", "serializable"],
-      about: "isolation level of transactions (also --isolation)",
-    },
+    isolation: setting("isolation level of transactions (also --isolation)", [
+      "repeatable-read",
+      "read-committed",
+      "serializable",
+    ]),
     ...SERVER_SETTINGS,
   },
   results: [
@@ -74,11 +78,11 @@ export const galera: BuiltInDatabase = {
       underFaults: server["innodb_flush_log_at_trx_commit"] === "1",
     },
     client: (at) => createSqlClient(() => openMysqlSession(at, isolation), MYSQL_DIALECT),
-    run: RUN_FLAGS,
+    run: RUN_DEFAULTS,
     // After all nodes were down, an operator must choose the one that starts first.
     campaign: { failoverMs: 6000, withoutFaults: ["kill-all"] },
   }),
-};
+});
 
 function startScript({ name, host, port, peers }: NodeSpec, server: { readonly [name: string]: string }): string {
   const options = {
@@ -110,7 +114,7 @@ function startScript({ name, host, port, peers }: NodeSpec, server: { readonly [
           `[ -e mysql/grastate.dat ] || { ${install} --no-defaults --datadir="$PWD/mysql" --auth-root-authentication-method=normal; members=; }`,
         ]
       : ["mkdir -p mysql"]),
-    `exec mariadbd --no-defaults --wsrep_cluster_address="gcomm://$members" ${formatOptions(options)}`,
+    `exec mariadbd --no-defaults --wsrep_cluster_address="gcomm://$members" ${formatServerOptions(options)}`,
   ].join("\n");
 }
 

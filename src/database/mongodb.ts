@@ -1,18 +1,13 @@
 /** MongoDB: a replica set, with its write concerns, read concerns and read preferences. */
 
 import type { Document } from "mongodb";
+import type { LaunchCommand, NodeSpec } from "../cluster/launch.js";
 import type { Address } from "../core/endpoint.js";
 import { quoteArgument } from "../core/quote-argument.js";
-import type { DatabaseDefinition, LaunchCommand, NamedAddress, NodeSpec } from "../definition/database.js";
-import { type BuiltInDatabase, RUN_FLAGS, runScript } from "./built-in.js";
-import {
-  COLLECTION,
-  type Concerns,
-  createMongoClients,
-  DATABASE,
-  MemberConnection,
-  rangeOf,
-} from "./mongodb-client.js";
+import type { DatabaseDefinition, NamedAddress } from "../definition/database.js";
+import { setting } from "../option.js";
+import { RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
+import { COLLECTION, type Concerns, createMongoClients, DATABASE, MemberConnection, rangeOf } from "./mongodb-client.js";
 
 /** The defaults are 10 s and 2 s, which is longer than most faults. */
 const ELECTIONS = { electionTimeoutMillis: 2_000, heartbeatIntervalMillis: 500, catchUpTimeoutMillis: 500 };
@@ -27,19 +22,21 @@ const PROMISED_ISOLATION: { readonly [readConcern: string]: string } = {
   majority: "read-committed",
 };
 
-export const mongodb: BuiltInDatabase = {
+/** mongodb as kvtest starts it. Call it with its settings. */
+export const mongodb = defineKnownDatabase("mongodb", {
   settings: {
-    w: { values: ["majority", "1", "2", "3"], about: "write concern: the members that must have a write" },
-    j: { values: ["false", "true"], about: "true: they must have it on disk, as w=majority implies" },
-    readConcern: {
-      values: ["linearizable", "majority", "local"],
-      about: "linearizable: only the primary answers, and transactions use snapshot",
-    },
-    readPreference: {
-      values: ["primary", "nearest"],
-      about: "nearest: clients read from their own member, without a transaction",
-    },
-    syncdelay: { values: ["60", "1"], about: "seconds between checkpoints" },
+    w: setting("write concern: the members that must have a write", ["majority", "1", "2", "3"]),
+    j: setting("true: they must have it on disk, as w=majority implies", ["false", "true"]),
+    readConcern: setting("linearizable: only the primary answers, and transactions use snapshot", [
+      "linearizable",
+      "majority",
+      "local",
+    ]),
+    readPreference: setting("nearest: clients read from their own member, without a transaction", [
+      "primary",
+      "nearest",
+    ]),
+    syncdelay: setting("seconds between checkpoints", ["60", "1"]),
   },
   results: [
     { flags: "--nemesis partition,kill --nemesis-interval 12 --time-limit 30", found: null },
@@ -84,7 +81,7 @@ export const mongodb: BuiltInDatabase = {
         underFaults: isDurable,
       },
       client: createMongoClients(concerns),
-      run: RUN_FLAGS,
+      run: RUN_DEFAULTS,
       campaign: {
         failoverMs: 4000,
         nodes: [3, 3, 1, 3],
@@ -93,7 +90,7 @@ export const mongodb: BuiltInDatabase = {
       },
     };
   },
-};
+});
 
 function startMember({ host, port, dataDir }: NodeSpec, syncdelay: string): LaunchCommand {
   const options = {

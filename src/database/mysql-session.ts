@@ -1,18 +1,19 @@
 /** What MySQL and MariaDB share: options, and sessions through the package `mysql2`. */
 
-import { errorMessage } from "../../checker/base/text.js";
 import type { Connection, ResultSetHeader } from "mysql2/promise";
+import { errorMessage } from "../../checker/base/text.js";
 import type { Address } from "../core/endpoint.js";
 import { DefiniteError, type DefiniteErrorName } from "../definition/database.js";
+import { setting } from "../option.js";
 import type { SqlDialect, SqlSession } from "./sql-client.js";
 
 /** MariaDB has it after the installation. */
 export const DATABASE = "test";
 
-export const FLUSH_LOG = { values: ["1", "0"], about: "0: commits are acknowledged before they are on disk" } as const;
+export const FLUSH_LOG = setting("0: commits are acknowledged before they are on disk", ["1", "0"]);
 
 /** For sh, which expands the variables in them. */
-export const formatOptions = (options: { readonly [option: string]: string | number }): string =>
+export const formatServerOptions = (options: { readonly [option: string]: string | number }): string =>
   Object.entries(options)
     .map(([option, value]) => `--${option}="${value}"`)
     .join(" ");

@@ -1,8 +1,10 @@
 /** MySQL: one server, or a fixed primary with asynchronous or semi-synchronous replicas. */
 
-import type { DatabaseDefinition, NamedAddress, NodeSpec } from "../definition/database.js";
-import { type BuiltInDatabase, RUN_FLAGS, runScript } from "./built-in.js";
-import { DATABASE, FLUSH_LOG, formatOptions, MYSQL_DIALECT, openMysqlSession, queryOnce } from "./mysql-session.js";
+import type { NodeSpec } from "../cluster/launch.js";
+import type { DatabaseDefinition, NamedAddress } from "../definition/database.js";
+import { setting } from "../option.js";
+import { RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
+import { DATABASE, FLUSH_LOG, formatServerOptions, MYSQL_DIALECT, openMysqlSession, queryOnce } from "./mysql-session.js";
 import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";
 
 const PRIMARY = "n1";
@@ -18,19 +20,22 @@ const PROMISED_ISOLATION: { readonly [isolation: string]: string } = {
   "read-uncommitted": "read-uncommitted",
 };
 
-export const mysql: BuiltInDatabase = {
+/** mysql as kvtest starts it. Call it with its settings. */
+export const mysql = defineKnownDatabase("mysql", {
   settings: {
-    isolation: {
-      values: ["serializable", "repeatable-read", "read-committed", "read-uncommitted"],
-      about: "isolation level of transactions (also --isolation)",
-    },
-    replication: {
-      values: ["async", "semi-sync"],
-      about: "semi-sync: commits wait until a replica has received them, however long that takes",
-    },
-    reads: { values: ["primary", "any"], about: "any: clients read from the replicas too" },
+    isolation: setting("isolation level of transactions (also --isolation)", [
+      "serializable",
+      "repeatable-read",
+      "read-committed",
+      "read-uncommitted",
+    ]),
+    replication: setting("semi-sync: commits wait until a replica has received them, however long that takes", [
+      "async",
+      "semi-sync",
+    ]),
+    reads: setting("any: clients read from the replicas too", ["primary", "any"]),
     innodb_flush_log_at_trx_commit: FLUSH_LOG,
-    max_binlog_size: { values: ["1G", "16K"], about: "size at which the binary log continues in a new file" },
+    max_binlog_size: setting("size at which the binary log continues in a new file", ["1G", "16K"]),
   },
   results: [
     { flags: "--nodes 2 --workload list-append --nemesis partition,kill", found: null },
@@ -70,7 +75,7 @@ export const mysql: BuiltInDatabase = {
         underFaults: flushLog === "1",
       },
       client: (at) => createSqlClient(() => openMysqlSession(at, isolation), MYSQL_DIALECT),
-      run: RUN_FLAGS,
+      run: RUN_DEFAULTS,
       // There is no failover. A restart takes about as long.
       campaign: {
         failoverMs: 2000,
@@ -80,7 +85,7 @@ export const mysql: BuiltInDatabase = {
       },
     };
   },
-};
+});
 
 /** They make a server small and quick to start. Versions that do not know an option with `loose` ignore it. */
 const SMALL_SERVER = {
@@ -155,12 +160,12 @@ function startScript({ name, index, host, port, peers }: NodeSpec, settings: { r
     '*" 8.0.1"[0-9]* | *" 8.0.2"[0-5]*) source=master replica=slave replication=master;;',
     '*) source=source replica=replica replication="replication source";;',
     "esac",
-    `[ -d mysql ] || { rm -rf new; mysqld --no-defaults --initialize-insecure ${formatOptions(create)}; mv new mysql; }`,
+    `[ -d mysql ] || { rm -rf new; mysqld --no-defaults --initialize-insecure ${formatServerOptions(create)}; mv new mysql; }`,
     `printf '%s;\\n' ${statements.map((statement) => `"${statement}"`).join(" ")} >start.sql`,
     // Some builds do not find their own plugins.
     'plugins="$(dirname "$(command -v mysqld)")/../lib/plugin"',
     '[ ! -d "$plugins" ] || set -- --plugin_dir="$plugins"',
-    `exec mysqld --no-defaults "$@" ${formatOptions(options)}`,
+    `exec mysqld --no-defaults "$@" ${formatServerOptions(options)}`,
   ].join("\n");
 }
 

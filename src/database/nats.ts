@@ -6,15 +6,10 @@ import { join } from "node:path";
 import type { KV, NatsConnection, NatsError } from "nats";
 import { errorMessage } from "../../checker/base/text.js";
 import type { Json } from "../../checker/history/event.js";
-import {
-  type DatabaseClient,
-  DefiniteError,
-  type LaunchCommand,
-  type LogEntry,
-  type NamedAddress,
-  type NodeSpec,
-} from "../definition/database.js";
-import { type BuiltInDatabase, RUN_FLAGS } from "./built-in.js";
+import type { LaunchCommand, NodeSpec } from "../cluster/launch.js";
+import { type DatabaseClient, DefiniteError, type LogEntry, type NamedAddress } from "../definition/database.js";
+import { setting } from "../option.js";
+import { RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
 import { ReusedConnection } from "./reused-connection.js";
 
 const ROUTE_PORT = 6222;
@@ -22,24 +17,29 @@ const BUCKET = "kvtest";
 const STREAM = `KV_${BUCKET}`;
 const REQUEST_TIMEOUT_MS = 2_000;
 
-export const nats: BuiltInDatabase = {
+/** nats as kvtest starts it. Call it with its settings. */
+export const nats = defineKnownDatabase("nats", {
   settings: {
-    reads: {
-      values: ["sync", "leader", "direct"],
-      about: "sync: after a write to another key; leader: also one that is cut off; direct: any replica",
-    },
+    reads: setting("sync: after a write to another key; leader: also one that is cut off; direct: any replica", [
+      "sync",
+      "leader",
+      "direct",
+    ]),
   },
   results: [
-    { flags: "--no-cas --nemesis partition,kill", found: null },
+    { flags: "--set workload.cas=off --nemesis partition,kill", found: null },
     {
-      flags: '--no-cas --faults "at 4s damage all lose-unsynced"',
+      flags: '--set workload.cas=off --faults "at 4s damage all lose-unsynced"',
       found: "acknowledged writes are lost if all nodes lose power",
     },
     { flags: "", found: "lost updates by concurrent compare-and-set, before version 2.9.21" },
-    { flags: "--no-cas --set reads=direct --expect linearizable --nemesis partition", found: "stale reads" },
+    {
+      flags: "--set workload.cas=off --set reads=direct --expect linearizable --nemesis partition",
+      found: "stale reads",
+    },
     {
       flags:
-        '--no-cas --set reads=leader --expect linearizable --faults "at 1s isolate leader for 15s" --time-limit 18',
+        '--set workload.cas=off --set reads=leader --expect linearizable --faults "at 1s isolate leader for 15s" --time-limit 18',
       found: "stale reads from a leader that is cut off",
     },
     { flags: "--workload log --nemesis partition,kill", found: null },
@@ -65,11 +65,11 @@ export const nats: BuiltInDatabase = {
     // Only writes are documented as linearizable.
     promises: reads === "sync" ? {} : { registers: null },
     client: (at) => createClient(at, reads),
-    run: RUN_FLAGS,
+    run: RUN_DEFAULTS,
     // It syncs only every two minutes, so it does not promise to survive a power failure.
     campaign: { failoverMs: 5000, nodes: [3, 1, 3] },
   }),
-};
+});
 
 function startServer({ name, host, port, dataDir, peers }: NodeSpec): LaunchCommand {
   const config = {

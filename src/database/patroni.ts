@@ -2,11 +2,13 @@
 
 import { realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { DatabaseDefinition, LaunchCommand, NamedAddress, NodeSpec } from "../definition/database.js";
+import type { LaunchCommand, NodeSpec } from "../cluster/launch.js";
+import type { DatabaseDefinition, NamedAddress } from "../definition/database.js";
 import { findProgram } from "../definition/installed-program.js";
-import { type BuiltInDatabase, RUN_FLAGS, runScript } from "./built-in.js";
-import { ISOLATION, NEWER_OPTIONS, promisesOf, vacuum, SERVER_OPTIONS } from "./postgres.js";
+import { setting } from "../option.js";
+import { RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
 import { LOGIN, openPostgresSession, POSTGRES_DIALECT } from "./postgres-session.js";
+import { ISOLATION, NEWER_OPTIONS, promisesOf, vacuum, SERVER_OPTIONS } from "./postgres.js";
 import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";
 
 const API_PORT = 8008;
@@ -15,13 +17,11 @@ const REQUEST_TIMEOUT_MS = 1_000;
 /** A failover begins after `ttl` (20 s). */
 const LONG_PARTITION = '--workload list-append --faults "at 3s isolate leader for 27s" --time-limit 35';
 
-export const patroni: BuiltInDatabase = {
+/** patroni as kvtest starts it. Call it with its settings. */
+export const patroni = defineKnownDatabase("patroni", {
   settings: {
     isolation: ISOLATION,
-    synchronous_mode: {
-      values: ["false", "true"],
-      about: "true: commits wait for a replica, which then may become primary",
-    },
+    synchronous_mode: setting("true: commits wait for a replica, which then may become primary", ["false", "true"]),
   },
   results: [
     { flags: `--set synchronous_mode=true ${LONG_PARTITION}`, found: null },
@@ -57,10 +57,10 @@ export const patroni: BuiltInDatabase = {
         POSTGRES_DIALECT,
         () => openPostgresSession({ host, port }),
       ),
-    run: RUN_FLAGS,
+    run: RUN_DEFAULTS,
     campaign: { failoverMs: 20_000, set: { synchronous_mode: [true, true, true, false] } },
   }),
-};
+});
 
 function startNode(node: NodeSpec, settings: { readonly [name: string]: string }): LaunchCommand {
   const { name, host, port, dataDir, peers } = node;

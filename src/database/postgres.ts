@@ -1,19 +1,22 @@
 /** PostgreSQL: one server, or a fixed primary with streaming replicas. */
 
+import type { NodeSpec } from "../cluster/launch.js";
 import type { Address } from "../core/endpoint.js";
-import type { DatabaseDefinition, NamedAddress, NodeSpec, Promises } from "../definition/database.js";
-import { findProgram } from "../definition/installed-program.js";
 import { quoteArgument } from "../core/quote-argument.js";
-import { type BuiltInDatabase, Password, RUN_FLAGS, runScript } from "./built-in.js";
+import type { DatabaseDefinition, NamedAddress, Promises } from "../definition/database.js";
+import { findProgram } from "../definition/installed-program.js";
+import { setting } from "../option.js";
+import { Password, RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
 import { LOGIN, openPostgresSession, POSTGRES_DIALECT } from "./postgres-session.js";
 import { CREATE_TABLE, createSqlClient, removeRows, type SqlSession, TABLE } from "./sql-client.js";
 
 const PRIMARY = "n1";
 
-export const ISOLATION = {
-  values: ["serializable", "repeatable-read", "read-committed"],
-  about: "isolation level of transactions (also --isolation)",
-} as const;
+export const ISOLATION = setting("isolation level of transactions (also --isolation)", [
+  "serializable",
+  "repeatable-read",
+  "read-committed",
+]);
 
 /** What the documentation promises for each isolation level. */
 const PROMISED_ISOLATION: { readonly [isolation: string]: string } = {
@@ -27,15 +30,13 @@ export const promisesOf = ({ isolation = "", reads }: { readonly [name: string]:
   ...(reads === "any" ? { registers: null } : {}),
 });
 
-export const postgres: BuiltInDatabase = {
+/** postgres as kvtest starts it. Call it with its settings. */
+export const postgres = defineKnownDatabase("postgres", {
   settings: {
     isolation: ISOLATION,
-    reads: { values: ["primary", "any"], about: "any: clients use the replicas too, which refuse writes" },
-    synchronous_commit: {
-      values: ["on", "off"],
-      about: "off: commits are acknowledged up to 10 s before they are on disk",
-    },
-    deadlock_timeout: { values: ["1s", "10ms"], about: "how long a transaction waits before it looks for a deadlock" },
+    reads: setting("any: clients use the replicas too, which refuse writes", ["primary", "any"]),
+    synchronous_commit: setting("off: commits are acknowledged up to 10 s before they are on disk", ["on", "off"]),
+    deadlock_timeout: setting("how long a transaction waits before it looks for a deadlock", ["1s", "10ms"]),
   },
   results: [
     { flags: "--nodes 1 --workload list-append --nemesis kill", found: null },
@@ -88,7 +89,7 @@ export const postgres: BuiltInDatabase = {
           () => openPostgresSession({ host, port, isolation, password: password.forClient() }),
           POSTGRES_DIALECT,
         ),
-      run: RUN_FLAGS,
+      run: RUN_DEFAULTS,
       campaign: {
         // There is no failover. A restart takes about as long.
         failoverMs: 1000,
@@ -98,7 +99,7 @@ export const postgres: BuiltInDatabase = {
       },
     };
   },
-};
+});
 
 type OpenSession = (at: Address) => Promise<SqlSession>;
 

@@ -5,16 +5,12 @@ import { join } from "node:path";
 import type { ChannelModel, ConfirmChannel } from "amqplib";
 import { errorMessage } from "../../checker/base/text.js";
 import type { Json } from "../../checker/history/event.js";
-import {
-  type DatabaseClient,
-  DefiniteError,
-  type LaunchCommand,
-  type NamedAddress,
-  type NodeSpec,
-  OWN_PREFIX,
-} from "../definition/database.js";
+import type { LaunchCommand, NodeSpec } from "../cluster/launch.js";
+import { OWN_PREFIX } from "../core/client.js";
+import { type DatabaseClient, DefiniteError, type NamedAddress } from "../definition/database.js";
 import { findProgram } from "../definition/installed-program.js";
-import type { BuiltInDatabase } from "./built-in.js";
+import { setting } from "../option.js";
+import { defineKnownDatabase } from "./built-in.js";
 import { ReusedConnection } from "./reused-connection.js";
 
 const API_PORT = 15_672;
@@ -26,16 +22,11 @@ const CONNECT_TIMEOUT_MS = 1_000;
 /** Contains the version. `rabbitmqctl version` would leave a daemon behind. */
 const PRINT_DIRECTORY = 'ls /usr/lib/rabbitmq/lib 2>/dev/null || realpath "$(command -v rabbitmq-server)"';
 
-export const rabbitmq: BuiltInDatabase = {
+/** rabbitmq as kvtest starts it. Call it with its settings. */
+export const rabbitmq = defineKnownDatabase("rabbitmq", {
   settings: {
-    queue: {
-      values: ["quorum", "classic"],
-      about: "classic: mirrored on all nodes, without consensus (until version 3)",
-    },
-    partitions: {
-      values: ["autoheal", "pause_minority"],
-      about: "what nodes do after a partition (cluster_partition_handling)",
-    },
+    queue: setting("classic: mirrored on all nodes, without consensus (until version 3)", ["quorum", "classic"]),
+    partitions: setting("what nodes do after a partition (cluster_partition_handling)", ["autoheal", "pause_minority"]),
   },
   results: [
     { flags: "--nemesis partition --target leader", found: null },
@@ -74,10 +65,10 @@ export const rabbitmq: BuiltInDatabase = {
     workloads: ["total-queue"],
     promises: { underFaults: queue === "quorum" },
     client: (at) => createClient(at, queue),
-    run: { workload: "total-queue", delivery: "at-least-once", rate: "200", timeout: "3000", timeLimit: "20" },
+    run: { workload: "total-queue", rate: 200, timeout: "3s", timeLimit: "20s" },
     campaign: { failoverMs: 6000, withFaults: ["power-failure"] },
   }),
-};
+});
 
 function startServer({ host, port, dataDir, peers }: NodeSpec, partitions: string): LaunchCommand {
   const file = (name: string): string => join(dataDir, name);

@@ -5,21 +5,14 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { majorityOf } from "../../checker/base/quorum.js";
 import type { Json } from "../../checker/history/event.js";
-import { poll } from "../../nemesis/timeout.js";
 import { REAL_TIME } from "../../nemesis/index.js";
-import {
-  applySteps,
-  type DatabaseClient,
-  type DatabaseDefinition,
-  DefiniteError,
-  type LaunchCommand,
-  type NamedAddress,
-  type NodeSpec,
-  type Promises,
-} from "../definition/database.js";
+import { poll } from "../../nemesis/timeout.js";
+import type { LaunchCommand, NodeSpec } from "../cluster/launch.js";
 import type { Address } from "../core/endpoint.js";
+import { applySteps, type DatabaseClient, type DatabaseDefinition, DefiniteError, type NamedAddress, type Promises } from "../definition/database.js";
+import { setting } from "../option.js";
 import { isReadOnlyTxn, type TxnStep } from "../workload/txn.js";
-import { type BuiltInDatabase, Password, RUN_FLAGS } from "./built-in.js";
+import { Password, RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
 import { RedisConnection, type RedisReply } from "./redis-connection.js";
 import { ReusedConnection } from "./reused-connection.js";
 
@@ -59,7 +52,7 @@ const defineServer =
       promises: promisesOf(settings),
       client: (at) => createClient(() => RedisConnection.open(at.connect(), password.forClient()), settings),
       // Sentinel needs some seconds for a failover, and so do the replicas to follow.
-      run: { ...RUN_FLAGS, ...(hasSentinel ? { nemesisInterval: "10", timeLimit: "20" } : {}) },
+      run: { ...RUN_DEFAULTS, ...(hasSentinel ? { nemesisInterval: "10", timeLimit: "20" } : {}) },
       campaign: {
         failoverMs: 2000,
         nodes: [3, 1, 3],
@@ -83,13 +76,13 @@ function promisesOf({ failover, reads, appendfsync }: Settings): Promises {
 }
 
 const settings = {
-  failover: { values: ["sentinel", "none"], about: "none: n1 stays the primary" },
-  reads: { values: ["primary", "any"], about: "any: replicas answer reads too" },
-  wait: { values: ["0", "1", "2"], about: "replicas that must confirm each write (WAIT)" },
-  appendfsync: { values: ["always", "everysec", "no"], about: "when writes are synced to disk" },
-  "auto-aof-rewrite-min-size": { values: ["64mb", "16kb"], about: "size from which the log is rewritten" },
-  "repl-backlog-size": { values: ["1mb", "16kb"], about: "a replica that missed more gets a full copy" },
-} as const satisfies BuiltInDatabase["settings"];
+  failover: setting("none: n1 stays the primary", ["sentinel", "none"]),
+  reads: setting("any: replicas answer reads too", ["primary", "any"]),
+  wait: setting("replicas that must confirm each write (WAIT)", ["0", "1", "2"]),
+  appendfsync: setting("when writes are synced to disk", ["always", "everysec", "no"]),
+  "auto-aof-rewrite-min-size": setting("size from which the log is rewritten", ["64mb", "16kb"]),
+  "repl-backlog-size": setting("a replica that missed more gets a full copy", ["1mb", "16kb"]),
+};
 
 const results = [
   { flags: "--set failover=none --nemesis kill --target all", found: null },
@@ -107,8 +100,10 @@ const results = [
   },
 ];
 
-export const redis: BuiltInDatabase = { settings, results, define: defineServer("redis") };
-export const valkey: BuiltInDatabase = { settings, results, define: defineServer("valkey") };
+/** redis as kvtest starts it. Call it with its settings. */
+export const redis = defineKnownDatabase("redis", { settings, results, define: defineServer("redis") });
+/** valkey as kvtest starts it. Call it with its settings. */
+export const valkey = defineKnownDatabase("valkey", { settings, results, define: defineServer("valkey") });
 
 type ServerSpec = NodeSpec & { readonly password: string };
 

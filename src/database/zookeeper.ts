@@ -5,15 +5,11 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import type { Json } from "../../checker/history/event.js";
-import {
-  applySteps,
-  type DatabaseClient,
-  DefiniteError,
-  type LaunchCommand,
-  type NodeSpec,
-} from "../definition/database.js";
+import type { LaunchCommand, NodeSpec } from "../cluster/launch.js";
+import { applySteps, type DatabaseClient, DefiniteError } from "../definition/database.js";
 import { findProgram } from "../definition/installed-program.js";
-import { type BuiltInDatabase, RUN_FLAGS } from "./built-in.js";
+import { setting } from "../option.js";
+import { RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
 import { ReusedConnection } from "./reused-connection.js";
 import { ERRORS, type NodeData, ZooKeeperConnection, ZooKeeperError } from "./zookeeper-connection.js";
 
@@ -22,10 +18,11 @@ const STATUS_TIMEOUT_MS = 1_000;
 /** Debian's package has no logger. Elsewhere these files do not exist, and the default is the console. */
 const LOG_TO_STDERR = "-Xbootclasspath/a:/usr/share/java/slf4j-api.jar:/usr/share/java/slf4j-simple.jar";
 
-export const zookeeper: BuiltInDatabase = {
+/** zookeeper as kvtest starts it. Call it with its settings. */
+export const zookeeper = defineKnownDatabase("zookeeper", {
   settings: {
-    reads: { values: ["local", "sync"], about: "sync: a node first waits for the writes that the leader has" },
-    snapCount: { values: ["100000", "100"], about: "transactions between two snapshots" },
+    reads: setting("sync: a node first waits for the writes that the leader has", ["local", "sync"]),
+    snapCount: setting("transactions between two snapshots", ["100000", "100"]),
   },
   results: [
     { flags: "--nemesis partition,kill", found: null },
@@ -50,7 +47,7 @@ export const zookeeper: BuiltInDatabase = {
     cleanUp: removeKeys,
     promises: reads === "sync" ? {} : { registers: "sequential" },
     client: (at) => createClient(() => at.connect(), reads === "sync"),
-    run: RUN_FLAGS,
+    run: RUN_DEFAULTS,
     campaign: {
       failoverMs: 3000,
       nodes: [3, 1, 3],
@@ -58,7 +55,7 @@ export const zookeeper: BuiltInDatabase = {
       withFaults: ["power-failure"],
     },
   }),
-};
+});
 
 function startServer({ name, index, host, port, dataDir, peers }: NodeSpec, snapCount: string): LaunchCommand {
   const servers = [{ name, host }, ...peers].map(

@@ -12,7 +12,7 @@ import { errorMessage } from "../../checker/base/text.js";
 import { buildOnMachine, copyFiles, describeCopies, listCopies } from "./container-build.js";
 import { buildImage, type ContainerImage, openImage } from "./container-image.js";
 import * as root from "./container-root.js";
-import type { DatabaseDefinition, LaunchCommand, NodeSpec } from "./database.js";
+import type { ClusterDefinition, LaunchCommand, NodeSpec } from "../cluster/launch.js";
 import { type Build, type ImageConfig, readDockerfile } from "./dockerfile.js";
 import { ProgramError } from "./installed-program.js";
 import { fillLaunchTemplate, listNodes, type NodeDefinition, resolveNode } from "./nodes.js";
@@ -28,9 +28,9 @@ export interface Container {
   readonly programs?: "image" | "machine";
 }
 
-export interface PreparedContainers {
+export interface PreparedContainers<Definition> {
   /** Its nodes have commands that enter their file systems. */
-  readonly definition: DatabaseDefinition;
+  readonly definition: Definition;
   /** For the user: where the programs come from, and what was left out. */
   readonly notes: readonly string[];
 }
@@ -47,7 +47,7 @@ interface Programs {
 type Say = (text: string) => void;
 
 /** Paths must be absolute. `say` is called before anything that can take long. @throws ProgramError */
-export async function prepareContainers(definition: DatabaseDefinition, say: Say): Promise<PreparedContainers> {
+export async function prepareContainers<Definition extends ClusterDefinition>(definition: Definition, say: Say): Promise<PreparedContainers<Definition>> {
   if (process.platform !== "linux") throw new ProgramError(`the containers of ${definition.name} require Linux`);
   const nodes = { ...definition.nodes };
   const shared = new Map<string, Programs>();
@@ -111,7 +111,7 @@ function guessConfig(image: string): ImageConfig {
 }
 
 interface ContainerNode {
-  readonly definition: DatabaseDefinition;
+  readonly definition: ClusterDefinition;
   readonly name: string;
   readonly node: NodeDefinition;
   readonly programs: Programs;

@@ -1,11 +1,9 @@
 /** The interface that a client of an external database implements. */
 
 import type { Json } from "../../checker/history/event.js";
-import type { TxnStep } from "../workload/txn.js";
+import type { Exchange } from "../core/client.js";
 import type { ERRORS } from "../core/outcome.js";
-
-/** All keys of all runs begin with it, and so do the names of their tables and queues. */
-export const OWN_PREFIX = "kvtest";
+import type { TxnStep } from "../workload/txn.js";
 
 /** Passed to every operation. */
 export interface OperationOptions {
@@ -13,26 +11,6 @@ export interface OperationOptions {
   readonly signal: AbortSignal;
   /** HTTP clients call it after each request. */
   readonly onExchange?: (exchange: Exchange) => void;
-}
-
-export interface HttpReply {
-  readonly status: number;
-  readonly text: string;
-}
-
-/** An HTTP request to a node, and its reply. */
-export interface Exchange {
-  readonly node: string;
-  readonly request: {
-    readonly method: string;
-    readonly path: string;
-    readonly headers: { readonly [name: string]: string };
-    readonly body: string;
-  };
-  /** Null: none came, for the reason in `error`. */
-  readonly reply: HttpReply | null;
-  readonly error?: string;
-  readonly tookMs: number;
 }
 
 /**

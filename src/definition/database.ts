@@ -3,13 +3,14 @@
  * Each part is a function or a template in plain data, so that a YAML file can describe a database too.
  */
 
+import type { ClusterDefinition, HardwareAccess, NodeAction } from "../cluster/launch.js";
+import type { Tolerance } from "../core/database.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
 import type { NetworkKind } from "../core/network.js";
-import type { LaunchTemplate, NodeDefinition } from "./nodes.js";
+import { type Options, type Preset, type Values, createPreset } from "../option.js";
 import { type ClientWith, type DatabaseClient, fillTemplate } from "./database-client.js";
 import { createHttpClient, type FindEndpoint } from "./http-client.js";
 import type { HttpTemplate } from "./http-template.js";
-import type { RequiredProgram } from "./installed-program.js";
 import type { Probe } from "./probe.js";
 import { type ClientProgram, createProgramClient } from "./program-client.js";
 
@@ -21,7 +22,6 @@ export {
   type LogEntry,
   type WatchOptions,
   type OperationOptions,
-  OWN_PREFIX,
   type DatabaseClient,
   DefiniteError,
   type DefiniteErrorName,
@@ -29,58 +29,8 @@ export {
 export { fillTemplate };
 export { applySteps, runSteps, type TransactionAccess } from "./run-steps.js";
 
-/** The parameters of a node. */
-export interface NodeSpec {
-  /** n1, n2, ... */
-  readonly name: string;
-  /** 0 for n1, 1 for n2, ... */
-  readonly index: number;
-  readonly host: string;
-  /** The node must listen on this port, also after a restart. */
-  readonly port: number;
-  /** Its further ports, by the names in `ports` of the definition. */
-  readonly ports?: { readonly [name: string]: number };
-  /** It has been ready before. */
-  readonly isRestart?: boolean;
-  /** The node's own directory. It exists before the first start and is kept across restarts. */
-  readonly dataDir: string;
-  /** Addresses of the other nodes as seen from this one. They are links, so that the nodes can be partitioned. */
-  readonly peers: readonly (Address & Pick<NodeSpec, "name" | "ports">)[];
-  /** The node joins a running cluster, to which `membership.add` has added it. `peers` are its other members. */
-  readonly isJoining?: boolean;
-}
-
-/** How a node is started. Faults reach everything that runs for it, also daemons that it leaves behind. */
-export interface LaunchCommand {
-  readonly command: string;
-  readonly args?: readonly string[];
-  /** Added to the environment of kvtest. */
-  readonly env?: { readonly [name: string]: string };
-  /** Default: the directory of the suite file. */
-  readonly cwd?: string;
-}
-
-/** A node is ready when it accepts a TCP connection, answers a GET with a status below 400, or the function returns true. */
-export type ReadyCheck = "tcp" | { readonly http: string } | ((at: Address) => Promise<boolean>);
-
-/**
- * Which hardware faults can be injected into a node, and how. Processes, links, a slow disk and the files of a stopped
- * node need no configuration. libfaketime and libfiu are loaded with LD_PRELOAD, so the program must be dynamically linked.
- */
-export interface HardwareFaultConfig {
-  /** Wall clock. Has no effect on programs that do not read the time through the C library, such as those in Go. */
-  readonly clock?: "libfaketime";
-  /** The clock as the node reads it. Without this, kvtest cannot confirm that a clock fault took effect. */
-  readonly readClock?: Probe;
-  /**
-   * libfiu: calls fail as on a full, read-only or broken disk; `write` calls on sockets fail too. tmpfsMb: the data
-   * directory is an in-memory file system of this size (in units of 2^20 bytes) that can be filled; requires namespaces
-   * or root.
-   */
-  readonly disk?: "libfiu" | { readonly tmpfsMb: number };
-  /** For libfiu: the number of disk calls that have failed so far. Default: the number of log lines that report such errors. */
-  readonly diskHits?: Probe;
-}
+/** Which hardware faults can be injected into a node, and how kvtest confirms their effect. */
+export type HardwareFaultConfig = HardwareAccess<Probe>;
 
 /**
  * What the documentation of a database promises. A run claims this by default. null: nothing. Default: registers
@@ -101,28 +51,15 @@ export interface Promises {
   readonly underFaults?: boolean;
 }
 
-/** Faults that a correct database need not survive. A campaign and `--nemesis all` use only those that its definition names. */
-export const HAZARDS = ["power-failure", "file-damage", "disk-errors", "wipe", "clock", "corrupt"] as const;
-export type Hazard = (typeof HAZARDS)[number];
-
 /** What `kvtest campaign` may vary. Each run takes one value of a list; repeat a value to make it more frequent. */
-export interface CampaignOffer {
-  /** How long the cluster takes to replace a lost node, ms. Faults are drawn both shorter and longer. Default: 2000. */
-  readonly failoverMs?: number;
+export interface CampaignOffer extends Tolerance {
   /** Numbers of nodes with which the promises hold, such as [3, 1, 3, 5]. Default: only that of `kvtest run`. */
   readonly nodes?: readonly number[];
   /** Values of settings that make rare paths common, such as { "snapshot-count": [10, 100000] }. */
   readonly set?: { readonly [setting: string]: readonly (string | number | boolean)[] };
-  /** The promises hold under these too. "power-failure" loses what was not synced, on any number of nodes. */
-  readonly withFaults?: readonly Hazard[];
-  /** Kinds of faults that the database need not survive, or "kill-all": all nodes are down at once. */
-  readonly withoutFaults?: readonly string[];
 }
 
 export type NamedAddress = Address & { readonly name: string };
-
-export const NODE_ACTIONS = ["kill", "start", "pause", "resume"] as const;
-export type NodeAction = (typeof NODE_ACTIONS)[number];
 
 /** A cluster that is already running. */
 export interface AttachConfig {
@@ -147,23 +84,9 @@ export interface Membership {
 }
 
 /** How to start a database and talk to it. `F`: the operations that its client has for a custom workload. */
-export interface DatabaseDefinition<F extends string = never> {
-  /** Shown in reports. */
-  readonly name: string;
-  /** How kvtest starts a node. Not needed with `attach` or `compose`. */
-  readonly start?: LaunchTemplate | ((node: NodeSpec) => LaunchCommand);
+export interface DatabaseDefinition<F extends string = never> extends ClusterDefinition {
   /** A Compose file, relative to the definition. Its services become `nodes`. `programs`: see `Container`. */
   readonly compose?: string | { readonly file: string; readonly programs?: "image" | "machine" };
-  /** The nodes by name, with what differs between them. With `compose`: corrections. Default: n1, n2, ... */
-  readonly nodes?: { readonly [name: string]: NodeDefinition };
-  /** The port on which a node listens for clients, if it is fixed and does not come from {port}. */
-  readonly port?: number;
-  /** Names of further ports that each node gets, for {ports.NAME}. */
-  readonly ports?: readonly string[];
-  /** The defaults of settings for `--set`. A setting fills {NAME} in templates; if there is none, it is a variable of the nodes. */
-  readonly settings?: { readonly [name: string]: string | number | boolean };
-  /** Default "tcp". */
-  readonly ready?: ReadyCheck;
   /** How long a node may take to become ready, ms. Default 15000. */
   readonly readyWithinMs?: number;
   /** Set either `client` (code, or a program in any language) or `http` (request templates). */
@@ -175,12 +98,6 @@ export interface DatabaseDefinition<F extends string = never> {
    * faults. Default: namespaces where they are possible, otherwise links.
    */
   readonly network?: NetworkKind;
-  /**
-   * Protects the machine from those who can reach the database. Under root, nodes run as an unprivileged user. On remote hosts,
-   * a firewall admits only the nodes and clients to their port and to `ports`; without the right to add it, the run is
-   * refused, unless the database `hasPassword`. Default: neither.
-   */
-  readonly closed?: { readonly ports?: readonly number[]; readonly hasPassword?: boolean };
   /** Default: only faults in the files of a stopped node. */
   readonly hardware?: HardwareFaultConfig;
   /** Returns the name of the current leader, so that faults can target it. A name: the leader is fixed. */
@@ -201,13 +118,6 @@ export interface DatabaseDefinition<F extends string = never> {
   readonly writeNodes?: readonly string[] | "leader";
   /** false: the requests of `http` are not tried out before a run. */
   readonly preflight?: boolean;
-  /**
-   * A node that exits by itself fails the run, unless the exit has one of these `codes` and a text like `log` in the last
-   * lines of its output, for example because the node fences itself. It is started again after the faults.
-   */
-  readonly mayExit?: { readonly codes?: readonly number[]; readonly log?: string };
-  /** Restart a node that exits, as a supervisor would. Without `mayExit`, every exit is then allowed. Default: false. */
-  readonly restart?: boolean;
   /**
    * Whether the nodes have formed a cluster, for example whether all replicas follow a primary. Clients and faults begin when
    * it returns true; after the faults kvtest waits for it again. Default: as soon as every node is ready.
@@ -233,40 +143,21 @@ export interface DatabaseDefinition<F extends string = never> {
   readonly image?: string;
   /** For the user: what kvtest guessed in the Compose file, and what it does not honour. Set by kvtest. */
   readonly notes?: readonly string[];
-  /** Take the programs from this directory, before PATH. Set by `--db-bin`. */
-  readonly bin?: string;
-  /** Programs that `start` runs, which must be installed or in the image. Checked before anything starts. */
-  readonly programs?: readonly RequiredProgram[];
   /**
    * Files and folders that the start command needs, relative to its working directory. They are copied to remote hosts.
    */
   readonly files?: readonly string[];
-  /** npm packages that the client needs, if kvtest does not depend on them. Checked as well. */
-  readonly packages?: readonly string[];
   /** Command that prints the version for the report. */
   readonly version?: readonly string[];
-  /** Flags of `kvtest run` that suit this database, such as { nodes: "3" }. The command line has precedence. */
-  readonly run?: { readonly [flag: string]: string };
+  /** Options of a test that suit this database, such as { nodes: 3 }. Those of the test have precedence. */
+  readonly run?: { readonly [option: string]: string | number | boolean };
 }
 
-/** A choice between values, the first of which is the default. */
-interface DatabaseSetting {
-  readonly values: readonly [string, ...string[]];
-  /** What it changes, in a few words. */
-  readonly about: string;
-}
+/** A definition that depends on settings, which `--set name=value` changes. Call it with settings to get the definition. */
+export type DatabasePreset<Shape extends Options = Options> = Preset<Shape, DatabaseDefinition>;
 
 /**
- * A database whose definition is a function of settings, which `--set name=value` changes. Only listed values are accepted.
- */
-export interface ConfigurableDatabase {
-  readonly settings: { readonly [name: string]: DatabaseSetting };
-  /** `settings` has a value for each setting. */
-  readonly define: (settings: { readonly [name: string]: string }) => DatabaseDefinition;
-}
-
-/**
- * Returns its argument. It exists for type checking and completion in editors.
+ * Checks the types of a definition, and returns it. With `settings` (see `setting`) and `define`, it returns a preset.
  *
  * @example
  * const database = defineDatabase({
@@ -276,9 +167,14 @@ export interface ConfigurableDatabase {
  * });
  */
 export function defineDatabase<F extends string = never>(definition: DatabaseDefinition<F>): DatabaseDefinition<F>;
-export function defineDatabase(definition: ConfigurableDatabase): ConfigurableDatabase;
-export function defineDatabase(definition: object): object {
-  return definition;
+export function defineDatabase<Shape extends Options>(preset: {
+  readonly settings: Shape;
+  readonly define: (settings: Values<Shape>) => DatabaseDefinition;
+}): DatabasePreset<Shape>;
+export function defineDatabase(
+  given: DatabaseDefinition | { readonly settings: Options; readonly define: DatabasePreset["create"] },
+): object {
+  return "define" in given ? createPreset(null, given.settings, given.define) : given;
 }
 
 /** `cwd`: default working directory of a client program. @throws when the definition has neither a client nor a template */
@@ -299,14 +195,16 @@ function refuseToConnect(): never {
 }
 
 /** Creates a client in code to see which methods it has. */
-export function supportsOperation(database: DatabaseDefinition, method: string): boolean {
-  if (database.client === undefined) return method !== "greet" && Object.hasOwn(database.http ?? {}, method);
-  if (typeof database.client !== "function")
-    return (database.client.operations ?? ["read", "write"]).some((one) => one === method);
-  const client = database.client({ name: "n1", host: "127.0.0.1", port: 0, connect: refuseToConnect });
-  const isSupported = typeof Reflect.get(client, method) === "function";
-  client.close?.();
-  return isSupported;
+export function listOperations({ client, http }: DatabaseDefinition): readonly string[] {
+  if (client === undefined) return Object.keys(http ?? {}).filter((name) => name !== "greet");
+  if (typeof client !== "function") return client.operations ?? ["read", "write"];
+  const created = client({ name: "n1", host: "127.0.0.1", port: 0, connect: refuseToConnect });
+  const names: string[] = [];
+  for (let part: object = created; part !== null && part !== Object.prototype; part = Object.getPrototypeOf(part))
+    names.push(...Object.getOwnPropertyNames(part));
+  const methods = names.filter((name) => typeof Reflect.get(created, name) === "function");
+  created.close?.();
+  return methods;
 }
 
 /** Whether the leader is the node that accepts a write, for lack of a `leader` that names it. */

@@ -3,29 +3,11 @@
 import { Agent, request as startRequest } from "node:http";
 import { isObject, type Json } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
+import type { Exchange, HttpReply } from "../core/client.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
-import {
-  type DatabaseClient,
-  DefiniteError,
-  type Exchange,
-  type HttpReply,
-  type OperationOptions,
-} from "./database-client.js";
-import {
-  addDefaults,
-  buildRequest,
-  decodeValue,
-  type HttpOperation,
-  type HttpRequest,
-  type HttpTemplate,
-  isOk,
-  matches,
-  type Operands,
-  type ParsedReply,
-  parseReply,
-  readReply,
-  shorten,
-} from "./http-template.js";
+import { shorten } from "../core/exchange-text.js";
+import { type DatabaseClient, DefiniteError, type OperationOptions } from "./database-client.js";
+import { addDefaults, buildRequest, decodeValue, type HttpOperation, type HttpRequest, type HttpTemplate, isOk, matches, type Operands, type ParsedReply, parseReply, readReply } from "./http-template.js";
 
 /** The node that a redirect leads to; null: none of the cluster. */
 export type FindEndpoint = (url: URL) => Endpoint | null;

@@ -1,9 +1,9 @@
 /** Request templates of HTTP stores: how an operation becomes a request, and what a reply means. */
 
 import { isArray, isObject, type Json, parseJson } from "../../checker/base/json.js";
-import { type Exchange, fillTemplate, type HttpReply } from "./database-client.js";
+import type { Exchange, HttpReply } from "../core/client.js";
 import { isNestedTooDeeply, NESTING_MAX } from "../core/nesting.js";
-import { hideSecrets } from "../core/secrets.js";
+import { fillTemplate } from "./database-client.js";
 
 /**
  * A kind of reply: a status; a text that the body contains; or an object whose entries must all hold: `status`, `text`, and JSON
@@ -205,15 +205,4 @@ export const decodeValue = (value: Json): Json =>
   // The result of JSON.parse.
   typeof value === "string" ? ((parseJson(value) as Json | undefined) ?? value) : value;
 
-const SHOWN_LENGTH = 300;
 
-export function shorten(text: string, length = SHOWN_LENGTH): string {
-  const line = hideSecrets(text.slice(0, 2 * length).replaceAll(/[\s\p{Cc}]+/gu, " ")).trim();
-  return line.length > length ? `${line.slice(0, length)}...` : line;
-}
-
-/** Two lines, the request and the reply, shortened and without headers, which may have secrets. */
-export function formatExchange({ node, request, reply, error }: Exchange): readonly [string, string] {
-  const answer = reply === null ? `no reply: ${error}` : `${reply.status} ${shorten(reply.text)}`;
-  return [`${node} < ${shorten(`${request.method} ${request.path} ${request.body}`)}`, `${node} > ${answer}`.trimEnd()];
-}

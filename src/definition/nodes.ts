@@ -3,7 +3,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Container } from "./container.js";
-import type { DatabaseDefinition, LaunchCommand, NodeSpec, ReadyCheck } from "./database.js";
+import type { ClusterDefinition, LaunchCommand, NodeSpec, ReadyCheck } from "../cluster/launch.js";
 
 /**
  * A launch command as a template. Its texts may contain the placeholders {name} {index} {number} {host} {port} {ports.NAME}
@@ -31,7 +31,7 @@ export const NODE_ROLES = ["replica", "router", "helper", "task", "none"] as con
 export type NodeRole = (typeof NODE_ROLES)[number];
 
 /** One node. What it leaves out comes from the definition of the database. */
-export interface NodeDefinition extends Pick<DatabaseDefinition, "start" | "port" | "restart"> {
+export interface NodeDefinition extends Pick<ClusterDefinition, "start" | "port" | "restart"> {
   /** Default "replica". */
   readonly role?: NodeRole;
   readonly ready?: ReadyCheck;
@@ -48,14 +48,14 @@ export interface NodeDefinition extends Pick<DatabaseDefinition, "start" | "port
 }
 
 /** The names of the nodes with these roles. Empty if the definition does not name its nodes. */
-export const listNodes = ({ nodes = {} }: DatabaseDefinition, ...roles: readonly NodeRole[]): readonly string[] =>
+export const listNodes = ({ nodes = {} }: ClusterDefinition, ...roles: readonly NodeRole[]): readonly string[] =>
   Object.entries(nodes).flatMap(([name, { role = "replica" }]) => (roles.includes(role) ? [name] : []));
 
-export const hasContainers = ({ nodes = {} }: DatabaseDefinition): boolean =>
+export const hasContainers = ({ nodes = {} }: ClusterDefinition): boolean =>
   Object.values(nodes).some(({ container, role }) => container !== undefined && role !== "none");
 
 /** The node with everything that it takes from the database. Helpers take nothing. */
-export function resolveNode(database: DatabaseDefinition, name: string): NodeDefinition {
+export function resolveNode(database: ClusterDefinition, name: string): NodeDefinition {
   const { start, port, ready, restart, nodes = {} } = database;
   const own = (Object.hasOwn(nodes, name) && nodes[name]) || {};
   return own.role === "helper" || own.role === "task" ? own : mergeNodes({ start, port, ready, restart }, own);
@@ -79,7 +79,7 @@ export function mergeNodes(common: NodeDefinition, own: NodeDefinition): NodeDef
 }
 
 /** The node that a URL of the database means, for example in a redirect; null if it is none of the named nodes. */
-export function findNodeAt({ nodes = {} }: DatabaseDefinition, hostName: string, port: number): string | null {
+export function findNodeAt({ nodes = {} }: ClusterDefinition, hostName: string, port: number): string | null {
   const isLocal = ["localhost", "127.0.0.1", "0.0.0.0"].includes(hostName);
   const found = Object.entries(nodes).find(([name, { hostNames = [], published = [] }]) =>
     isLocal ? published.includes(port) : [name, ...hostNames].some((one) => one.toLowerCase() === hostName),
@@ -103,7 +103,7 @@ export function explainDaemonClient({ command = "", args = [] }: Partial<LaunchC
 }
 
 /** The command that starts a node. Writes the files of its template. @throws if it asks a daemon to start the node */
-export function resolveLaunchCommand(database: DatabaseDefinition, node: NodeSpec): LaunchCommand {
+export function resolveLaunchCommand(database: ClusterDefinition, node: NodeSpec): LaunchCommand {
   const { start } = resolveNode(database, node.name);
   if (start === undefined) throw new Error(`no start command for ${database.name}`);
   if (typeof start === "function") return requireOwnProcess(database, start(node));
@@ -116,7 +116,7 @@ export function resolveLaunchCommand(database: DatabaseDefinition, node: NodeSpe
   return requireOwnProcess(database, launch);
 }
 
-function requireOwnProcess({ name }: DatabaseDefinition, launch: LaunchCommand): LaunchCommand {
+function requireOwnProcess({ name }: ClusterDefinition, launch: LaunchCommand): LaunchCommand {
   const problem = explainDaemonClient(launch);
   if (problem !== null) throw new Error(`invalid start command of ${name}: ${problem}`);
   return launch;
@@ -137,7 +137,7 @@ export const escapeBraces = (text: string): string => text.replaceAll("{", "\\{"
  * @param onUnknown called with each placeholder that has no value, and those that have one; it stays as it is
  */
 export function fillLaunchTemplate(
-  database: DatabaseDefinition,
+  database: ClusterDefinition,
   template: LaunchTemplate,
   node: NodeSpec,
   onUnknown: (placeholder: string, known: readonly string[]) => void = () => undefined,

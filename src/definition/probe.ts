@@ -1,6 +1,7 @@
 /** Reads a number from a node, such as its clock or its count of disk errors. */
 
 import type { Json } from "../../checker/history/event.js";
+import type { HardwareAccess } from "../cluster/launch.js";
 import type { Address } from "../core/endpoint.js";
 import { requestJson } from "./http-client.js";
 import type { HttpRequest } from "./http-template.js";
@@ -11,8 +12,15 @@ import type { HttpRequest } from "./http-template.js";
  */
 export type Probe = { readonly http: string; readonly value?: string } | ((at: Address) => Promise<number>);
 
+/** The same configuration, with a function for each probe. */
+export const compileProbes = ({ readClock, diskHits, ...rest }: HardwareAccess<Probe> = {}): HardwareAccess => ({
+  ...rest,
+  ...(readClock !== undefined && { readClock: (at, timeoutMs) => readProbe(readClock, at, timeoutMs) }),
+  ...(diskHits !== undefined && { diskHits: (at, timeoutMs) => readProbe(diskHits, at, timeoutMs) }),
+});
+
 /** @throws when the node does not answer in time, or the answer is no number */
-export async function readProbe(probe: Probe, at: Address, timeoutMs: number): Promise<number> {
+async function readProbe(probe: Probe, at: Address, timeoutMs: number): Promise<number> {
   const signal = AbortSignal.timeout(timeoutMs);
   const [answer, source] =
     typeof probe === "function"

@@ -1,5 +1,6 @@
 /** Tests which features of kvtest work on this machine, by using them. Cleans up afterwards. */
 
+import type { KnownDatabase } from "../database/built-in.js";
 import {
   closeSync,
   existsSync,
@@ -16,22 +17,20 @@ import { createServer, type Server } from "node:net";
 import { availableParallelism, freemem, tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
-import { createProcessGroupTarget } from "../../nemesis/index.js";
+import { errorMessage, formatList } from "../../checker/base/text.js";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { findFaketime } from "../../nemesis/host/faketime.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import { explainNoSandbox, startProgram } from "../../nemesis/host/sandbox.js";
 import { createSlowDisk, explainNoSlowDisk } from "../../nemesis/host/slow-disk.js";
+import { createProcessGroupTarget } from "../../nemesis/index.js";
 import { poll } from "../../nemesis/timeout.js";
+import { describeFix, installHere } from "../cluster/packages.js";
+import { findObstacle, type Obstacle } from "../cluster/private-network.js";
+import { DATABASES } from "../database/catalogue.js";
 import { explainOfflineBuild } from "../definition/build-network.js";
 import { CONTAINER_ENGINES } from "../definition/container-image.js";
 import { findMissingPackages, findMissingPrograms, findProgram } from "../definition/installed-program.js";
-import type { BuiltInDatabase } from "../database/built-in.js";
-import { DATABASES } from "../database/catalogue.js";
-import { defineBuiltIn, requireBuiltIn } from "../spec/database.js";
-import { describeFix, installHere } from "./packages.js";
-import { findObstacle, type Obstacle } from "../cluster/private-network.js";
-import { errorMessage, formatList } from "../../checker/base/text.js";
 
 export interface EnvironmentCheck {
   readonly name: string;
@@ -68,7 +67,7 @@ const LINUX_ONLY = {
 
 /** `db`: the built-in database that will be tested; null: the reference store. */
 export async function checkEnvironment(db: string | null): Promise<readonly EnvironmentCheck[]> {
-  const network = db === null ? undefined : defineBuiltIn(requireBuiltIn(db)).network;
+  const network = db === null ? undefined : DATABASES.get(db)?.().network;
   const isRoot = process.getuid?.() === 0;
   const install = installHere;
   const obstacle = await findObstacle();
@@ -103,7 +102,7 @@ export async function checkEnvironment(db: string | null): Promise<readonly Envi
     ["power failures", "useful", () => powerFailures(install("e2fsprogs"))],
     ["container images", "useful", () => containerImages(install("podman"))],
     ["downloads in builds", "useful", () => buildNetwork(install("slirp4netns"))],
-    ...Object.entries(DATABASES).map(
+    ...[...DATABASES].map(
       ([name, database]) =>
         [name, name === db ? "needed" : "useful", () => checkDatabase(database, obstacle?.why ?? null)] as const,
     ),
@@ -159,9 +158,9 @@ async function program(words: readonly string[], what: string, install: string):
 }
 
 /** `noNamespaces`: why network namespaces, which most databases need, are unavailable; null if they work. */
-async function checkDatabase(database: BuiltInDatabase, noNamespaces: string | null): Promise<Found> {
+async function checkDatabase(database: KnownDatabase, noNamespaces: string | null): Promise<Found> {
   const found = await findPrograms(database);
-  const { name, network } = defineBuiltIn(database);
+  const { name, network } = database();
   if (network !== "namespaces" || noNamespaces === null) return found;
   return {
     status: found.status === "ok" ? "broken" : found.status,
@@ -171,8 +170,8 @@ async function checkDatabase(database: BuiltInDatabase, noNamespaces: string | n
   };
 }
 
-async function findPrograms(database: BuiltInDatabase): Promise<Found> {
-  const definition = defineBuiltIn(database);
+async function findPrograms(database: KnownDatabase): Promise<Found> {
+  const definition = database();
   const { programs = [], packages, version: [command = "", ...args] = [], name } = definition;
   const missingPrograms = findMissingPrograms(programs);
   const missing = [...missingPrograms.map((one) => one.command), ...findMissingPackages(packages)];

@@ -1,17 +1,14 @@
 /** Tests whether nodes can run on remote hosts, by doing what a run does. Leaves nothing there. */
 
-import { connectHosts, findOwnAddress, type RemoteHost } from "../cluster/remote-host.js";
-import { OWN_PORT_BASE } from "../cluster/network.js";
 import { errorMessage } from "../../checker/base/text.js";
-import { parseHostNames } from "../config/flags.js";
+import { OWN_PORT_BASE } from "../cluster/network.js";
+import { describeClock } from "../cluster/open-hosts.js";
+import { connectHosts, findOwnAddress, type RemoteHost } from "../cluster/remote-host.js";
+import { requireHostNames } from "../config/placement.js";
 import type { EnvironmentCheck } from "./check-environment.js";
-import { UsageError } from "../core/usage-error.js";
-import { describeClock } from "../spec/hosts.js";
 
 export async function checkHosts(names: string, via: string | undefined): Promise<readonly EnvironmentCheck[]> {
-  const problems: string[] = [];
-  const hosts = parseHostNames(names, via, problems);
-  if (problems.length > 0) throw new UsageError("invalid options:", problems);
+  const hosts = requireHostNames(names, via);
   return (await Promise.all(hosts.map((name) => checkHost(name, via)))).flat();
 }
 

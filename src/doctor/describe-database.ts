@@ -1,19 +1,17 @@
 /** Describes the databases that `--db` accepts. */
 
-import type { DatabaseDefinition } from "../definition/database.js";
+import { listMissing } from "../cluster/packages.js";
+import { listWorkloads } from "../config/plan.js";
+import type { KnownDatabase } from "../database/built-in.js";
+import { type DatabaseDefinition, listOperations } from "../definition/database.js";
 import { readVersion } from "../definition/installed-program.js";
-import { methodsOf, WORKLOAD_NAMES } from "../workload/workload.js";
-import { listWorkloads } from "../config/external-test.js";
-import type { BuiltInDatabase } from "../database/built-in.js";
-import { defineBuiltIn } from "../spec/database.js";
-import { listMissing } from "./packages.js";
+import { readMeta } from "../option.js";
+import { WORKLOADS } from "../workload/presets.js";
 
 /** Its version on this machine, its workloads, its promises, its settings, and options that find a violation. */
-export async function describeDatabase(name: string, database: BuiltInDatabase): Promise<string> {
-  const definition = defineBuiltIn(database);
-  const settings = Object.entries(database.settings).map(
-    ([setting, { values, about }]) => `${setting}=${values.join("|")}  ${about}`,
-  );
+export async function describeDatabase(name: string, database: KnownDatabase): Promise<string> {
+  const definition = database();
+  const settings = listSettings(database);
   const violations = database.results.flatMap(({ flags, found }) => (found === null ? [] : [`${flags}  ${found}`]));
   const valid = database.results.flatMap(({ flags, found }) => (found === null ? [flags] : []));
   return [
@@ -34,22 +32,30 @@ async function describeVersion(definition: DatabaseDefinition): Promise<string> 
   return (version === undefined ? null : await readVersion(version)) ?? "installed";
 }
 
+/** `name=a|b  what it changes`, the default first. */
+export const listSettings = ({ options }: KnownDatabase): readonly string[] =>
+  Object.entries(options).map(
+    ([name, schema]) => `${name}=${readMeta(schema).placeholder?.slice(1, -1)}  ${schema.description}`,
+  );
+
+const listSupported = (definition: DatabaseDefinition): readonly string[] =>
+  listWorkloads({ operations: listOperations(definition), transactions: definition.workloads });
+
 function describeWorkloads(definition: DatabaseDefinition): string {
-  const workloads = listWorkloads(definition);
-  const basic = WORKLOAD_NAMES.filter((name) => methodsOf({ name }) === null);
+  const workloads = listSupported(definition);
+  const basic = [...WORKLOADS].filter(([, preset]) => preset().methods === undefined).map(([name]) => name);
   if (!basic.every((name) => workloads.includes(name))) return workloads.join(", ");
   return ["all of registers and transactions", ...workloads.filter((name) => !basic.includes(name))].join(", ");
 }
 
 function describePromises({ promises = {}, ...definition }: DatabaseDefinition): string {
   const { registers = "linearizable", transactions = "strict-serializable", underFaults = true } = promises;
-  const workloads = listWorkloads({ promises, ...definition });
-  const delivery = definition.run?.["delivery"];
+  const workloads = listSupported(definition);
   const models = [
     ...(workloads.includes("register") ? [`registers: ${registers ?? "nothing"}`] : []),
     ...(workloads.includes("list-append") ? [`transactions: ${transactions ?? "nothing"}`] : []),
     ...(["watch", "lock", "log"] as const).filter((name) => workloads.includes(name) && promises[name] !== false),
-    ...(delivery === undefined ? [] : [`messages: ${delivery}`]),
+    ...(definition.run?.["workload"] === "total-queue" ? ["messages: at-least-once"] : []),
   ];
   return `${models.join(", ")}${underFaults ? "" : "; nothing after faults, when acknowledged writes may be lost"}`;
 }

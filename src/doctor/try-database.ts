@@ -6,12 +6,13 @@ import { join } from "node:path";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import { inspectCluster, type ReachableCluster } from "../adapter/check-definition.js";
 import { DefinitionError, type PreflightResult } from "../adapter/preflight.js";
-import { type DatabaseDefinition, OWN_PREFIX } from "../definition/database.js";
 import { NodeStartError } from "../cluster/node.js";
+import type { PlannedTest } from "../config/plan.js";
+import { OWN_PREFIX } from "../core/client.js";
+import { SILENT_OBSERVER } from "../core/observer.js";
 import { UsageError } from "../core/usage-error.js";
+import type { DatabaseDefinition } from "../definition/database.js";
 import { hideSecretsInLogs } from "../run/node-logs.js";
-import { SILENT_OBSERVER } from "../run/observer.js";
-import type { PlannedCode } from "../spec/test.js";
 
 export interface Trial {
   readonly cluster: ReachableCluster;
@@ -26,11 +27,10 @@ export interface Trial {
  * @throws UsageError if the cluster does not start, or the signal is aborted
  */
 export async function tryDatabase<T>(
-  { test: planned, code: { database } }: PlannedCode,
+  { test, database }: Pick<PlannedTest, "test" | "database">,
   signal: AbortSignal,
   work: (trial: Trial) => Promise<T>,
 ): Promise<T> {
-  const { test } = await database.describe(planned);
   const dir = mkdtempSync(join(tmpdir(), "kvtest-preflight-"));
   const keyPrefix = OWN_PREFIX + Date.now().toString(36);
   const context = { test, dir, keyPrefix, journal: NO_UNDO_JOURNAL, faults: [], recordMessages: false };
@@ -43,7 +43,7 @@ export async function tryDatabase<T>(
       const result = await inspectCluster(cluster, { definition, keyPrefix: `${keyPrefix}t${count++}`, signal });
       const exit = result.exits.find(({ allowed }) => allowed === null);
       if (exit === undefined) return result;
-      if (result.mistake !== null) throw new DefinitionError(database.name, result.mistake);
+      if (result.mistake !== null) throw new DefinitionError(database.info.name, result.mistake);
       throw new UsageError(`${exit.node} exited during the preflight (${exit.status}):`, exit.log);
     };
     let result: T;
@@ -60,7 +60,9 @@ export async function tryDatabase<T>(
     rmSync(signal.aborted ? dir : join(dir, "data"), { recursive: true, force: true });
     if (signal.aborted) throw new UsageError("interrupted", []);
     if (error instanceof UsageError) error.message += `\n  logs of the nodes: ${join(dir, "logs")}`;
-    throw error instanceof NodeStartError ? new UsageError(`${database.name} does not start:`, [error.message]) : error;
+    throw error instanceof NodeStartError
+      ? new UsageError(`${database.info.name} does not start:`, [error.message])
+      : error;
   }
 }
 

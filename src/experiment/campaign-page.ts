@@ -1,10 +1,10 @@
 /** Renders a campaign as a page, and as lines for the terminal. */
 
 import { formatCount } from "../../checker/base/text.js";
-import type { Content, Html } from "../report/chart/html.js";
-import { html } from "../report/chart/html.js";
 import { formatDuration, formatList, formatNumber, formatPercent } from "../report/chart/format.js";
+import { type Content, type Html, html } from "../report/chart/html.js";
 import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
+import type { CampaignBlock, RepeatedFailure } from "./campaign-file.js";
 import {
   type CampaignReport,
   judgeCampaign,
@@ -13,9 +13,8 @@ import {
   type TestReport,
   type ViolationReport,
 } from "./campaign-report.js";
-import type { CampaignBlock, RepeatedFailure } from "./campaign-file.js";
-import { type Exercised, sumExercised } from "./run-outcome.js";
 import { NONE, renderDiagram, renderExperimentPage, renderExperimentTable, renderSection } from "./page.js";
+import { type Exercised, sumExercised } from "./run-outcome.js";
 
 export function renderCampaign(report: CampaignReport): string {
   const { header, shards, runs, costMs, tests, known, commits } = report;

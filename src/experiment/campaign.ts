@@ -3,9 +3,10 @@
  * runs all tests with it, so any scheduler can start the shards, on any machines and in any order.
  */
 
-import { basename, dirname, join } from "node:path";
 import { existsSync, rmSync } from "node:fs";
-import type { PlannedTest } from "./fewer-nodes.js";
+import { basename, dirname, join } from "node:path";
+import type { PlannedTest } from "../config/plan.js";
+import type { SuiteTestReference } from "../core/test-spec.js";
 import {
   type CampaignBudget,
   openShardFile,
@@ -20,14 +21,14 @@ import {
   shardFileName,
 } from "./campaign-file.js";
 import { compareProgramStates, findChangeSince } from "./program-state.js";
-import { type EndedRun, type Runner, withRunner } from "./runner.js";
 import { NO_RECOVERY, type RunOutcome, sumExercised } from "./run-outcome.js";
+import { type Runner, withWorkers } from "./worker-pool.js";
+import type { EndedRun } from "./worker.js";
 
 export interface CampaignTest {
   readonly name: string;
   /** "invalid": the test documents a known bug. */
   readonly expected: "valid" | "invalid";
-  readonly allowVacuous: boolean;
   readonly simulated: boolean;
   /** Whether each seed draws its own options. */
   readonly drawn: boolean;
@@ -38,11 +39,10 @@ export interface CampaignTest {
 }
 
 export interface CampaignRun {
-  /** Arguments of kvtest, and the same as a command line for the user. */
-  readonly args: readonly string[];
+  readonly test: PlannedTest;
+  /** Repeats the run, for the user. */
   readonly command: string;
-  /** Null: it needs a process of its own. */
-  readonly simulation: PlannedTest | null;
+  readonly suite?: SuiteTestReference;
 }
 
 export interface RunShardOptions {
@@ -77,7 +77,7 @@ const FAILED_STARTS_MAX = 2;
 export async function runShard(
   options: RunShardOptions,
 ): Promise<{ readonly file: string } | { readonly problem: string }> {
-  const { out, header, tests, budget, unknownMax, jobs, signal } = options;
+  const { out, header, tests, budget, unknownMax, signal } = options;
   const file = join(out, shardFileName(header.shard));
   const complete = { ...header, tests: tests.map(describeTest) };
   const earlier = existsSync(file) ? readShardFile(file) : null;
@@ -90,7 +90,7 @@ export async function runShard(
   const append = openShardFile(file);
   if (earlier === null) append(complete);
   append({ kind: "begin", budget, unknownMax });
-  const isFinished = await withRunner({ label: file, jobs, signal }, async (run) => {
+  const isFinished = await withWorkers({ label: file, signal }, async (run) => {
     const shard = new ShardRun(options, { file, append, run }, earlier);
     await shard.recheck(earlier?.known.filter(({ status }) => status !== "unknown") ?? []);
     return shard.run();
@@ -371,15 +371,15 @@ class ShardRun {
 
   /** Returns null if the run was interrupted. */
   async #runOnce(test: CampaignTest, seed: number, runSeed = seed): Promise<Ended | null> {
-    const { plan, allowVacuous, drawn } = test;
-    const { args, command, simulation } = plan(seed, runSeed);
-    const request =
-      simulation === null
-        ? { args: [...args, "--out", join(dirname(this.#file), "runs")] }
-        : { ...simulation, allowVacuous };
+    const { test: planned, ...about } = test.plan(seed, runSeed);
+    const { command } = about;
+    const request = {
+      test: planned,
+      kept: test.simulated ? null : { ...about, out: join(dirname(this.#file), "runs") },
+    };
     let ended = await this.#run(request, "outcome");
     // Among hundreds of starts of a real cluster, one may fail because the machine is busy.
-    if (ended?.result === null && drawn && simulation === null) ended = await this.#run(request, "outcome");
+    if (ended?.result === null && test.drawn && !test.simulated) ended = await this.#run(request, "outcome");
     return ended && { ...ended, seed, command, endedAt: performance.now() };
   }
 }

@@ -1,10 +1,10 @@
-/** What `kvtest shrink` reduces: nodes, faults and their durations, the time limit, clients, rate and keys. Pure. */
+/** What `kvtest shrink` reduces: nodes, faults and their durations, the time limit, clients, rate and keys. */
 
 import { type Arbitrary, constant, integer, record, subarray, tuple } from "fast-check";
 import type { TimedFault } from "../../nemesis/index.js";
-import type { TestConfig } from "../config/flags.js";
-import { isRegister } from "../workload/workload.js";
-import { type PlannedTest, restrictToNodes } from "./fewer-nodes.js";
+import { type PlannedTest, restoreTest } from "../config/plan.js";
+import type { TestSpec } from "../core/test-spec.js";
+import { restrictToNodes } from "./fewer-nodes.js";
 
 export interface Candidate {
   /** Indices into the nodes of the original test, ascending. */
@@ -24,10 +24,10 @@ export interface Candidate {
 
 /** Minimum duration of a fault, ms. A fault shorter than a message's delay has no effect. */
 const FAULT_MIN_MS = 20;
-/** Minimum of `kvtest run --time-limit`, in tenths of a second. */
+/** The shortest run that is tried, in tenths of a second. */
 const TENTHS_MIN = 5;
 
-const tenthsOf = ({ timeLimitMs }: TestConfig): number => Math.max(TENTHS_MIN, Math.ceil(timeLimitMs / 100));
+const tenthsOf = ({ timeLimitMs }: TestSpec): number => Math.max(TENTHS_MIN, Math.ceil(timeLimitMs / 100));
 
 /** Ratio between consecutive rates. */
 const RATE_STEP = 1.5;
@@ -39,8 +39,9 @@ function ratesToTry(rate: number): readonly number[] {
     rates.unshift(next);
   return rates;
 }
-const rateOf = ({ rate }: TestConfig): number | null => (rate === null ? null : ratesToTry(rate).length - 1);
-const keysOf = ({ workload }: TestConfig): number | null => (isRegister(workload) ? workload.keys : null);
+const rateOf = ({ rate }: TestSpec): number | null => (rate === null ? null : ratesToTry(rate).length - 1);
+export const countKeys = ({ workload }: TestSpec): number | null =>
+  workload.isBuiltIn && typeof workload.options["keys"] === "number" ? workload.options["keys"] : null;
 
 /** The candidate that leaves the test unchanged. */
 export const largestCandidate = ({ test, schedule }: PlannedTest): Candidate => ({
@@ -49,7 +50,7 @@ export const largestCandidate = ({ test, schedule }: PlannedTest): Candidate => 
   faults: schedule.faults.map((_, i) => i),
   clients: test.concurrency,
   rate: rateOf(test),
-  keys: keysOf(test),
+  keys: countKeys(test),
   sixteenths: schedule.faults.map(() => 16),
 });
 
@@ -65,7 +66,7 @@ export const candidates = ({ test, schedule }: PlannedTest): Arbitrary<Candidate
     faults: subarray(schedule.faults.map((_, i) => i)),
     clients: integer({ min: 1, max: test.concurrency }),
     rate: between(0, rateOf(test)),
-    keys: between(1, keysOf(test)),
+    keys: between(1, countKeys(test)),
     sixteenths: tuple(...schedule.faults.map(() => integer({ min: 1, max: 16 }))),
   });
 
@@ -99,12 +100,13 @@ export function applyCandidate(planned: PlannedTest, candidate: Candidate): Plan
     return [{ ...fault, forMs: share === 1 ? fault.forMs : Math.max(FAULT_MIN_MS, Math.round(share * fault.forMs)) }];
   });
   const { workload } = test;
-  const smaller: TestConfig = {
+  const smaller: TestSpec = {
     ...test,
     timeLimitMs,
     concurrency: clients,
     rate: test.rate === null || rate === null ? test.rate : (ratesToTry(test.rate)[rate] ?? test.rate),
-    workload: isRegister(workload) && keys !== null ? { ...workload, keys } : workload,
+    workload: keys === null ? workload : { ...workload, options: { ...workload.options, keys } },
   };
-  return restrictToNodes({ test: smaller, schedule: { format: 1, faults: kept } }, nodes);
+  const restored = restoreTest(planned.loaded, { test: smaller, schedule: { format: 1, faults: kept } });
+  return restored.ok ? restrictToNodes(restored.value, nodes) : null;
 }

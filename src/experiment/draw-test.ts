@@ -10,20 +10,34 @@ import { toKebabCase } from "../../checker/base/text.js";
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import { createDraw, type LabelledDraw, pickOne } from "../../nemesis/schedule/draw.js";
 import { TIMINGS } from "../../nemesis/schedule/schedule-options.js";
-import type { TestConfig } from "../config/config.js";
-import type { ParseResult, RunFlags } from "../config/flags.js";
-import { leadershipOf } from "../config/modes.js";
-import type { Choices } from "../config/option.js";
-import { readRunOptions } from "../config/run-options.js";
-import type { Database } from "../run/database.js";
-import { resolveFaultSchedule, type TestWithFaults } from "../spec/faults.js";
-import { expectsSomething, listPossibleFaults, type PossibleFault, withoutFaults } from "../spec/possible-faults.js";
-import { createCode, type PlannedCode, planTest, type TestSource } from "../spec/test.js";
-import type { WorkloadOption } from "../workload/definition.js";
-import { createWorkload, definitionOf, isRegister, WORKLOAD_NAMES } from "../workload/workload.js";
-import { joinSettings, type Setting, splitSettings, toFlags } from "./settings.js";
+import type { LoadedTest } from "../config/load.js";
+import {
+  TEST_OPTIONS,
+  type GivenOptions,
+  normalizeOptions,
+  mergeOptions,
+  omit,
+  WORKLOAD_PREFIX,
+} from "../config/options.js";
+import { readDatabaseSettings } from "../config/placement.js";
+import {
+  type PlannedTest,
+  planTest,
+  configureCluster,
+  planOnCluster,
+  withOptions,
+  type PlanContext,
+} from "../config/plan.js";
+import { expectsSomething, listPossibleFaults, type PossibleFault, withoutFaults } from "../config/possible-faults.js";
+import type { Choices } from "../core/database.js";
+import { type TestSpec, type ParseResult, isRegister } from "../core/test-spec.js";
+import { readMeta } from "../option.js";
+import { REFERENCE } from "../reference/database.js";
+import { WORKLOADS } from "../workload/presets.js";
+import { type Setting, toOptions } from "./settings.js";
 
-export interface DrawnTest extends TestWithFaults {
+export interface DrawnTest {
+  readonly planned: PlannedTest;
   /** The given options and the drawn ones. */
   readonly setting: Setting;
 }
@@ -33,7 +47,7 @@ const ATTEMPTS_MAX = 100;
 const EVEN_ATTEMPTS = 10;
 
 /** `given`: options that every test has. The same arguments give the same test on machines that support the same faults. */
-export function drawTest(source: TestSource, given: Setting, seed: number): ParseResult<DrawnTest> {
+export function drawTest(source: LoadedTest, given: Setting, seed: number): ParseResult<DrawnTest> {
   const problems: (readonly string[])[] = [];
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const pick = createDraw(seed, attempt, "test");
@@ -64,11 +78,11 @@ const NOTHING_PROMISED = "the database promises nothing with these options: say 
 const SUGGESTED = ["workload", "nodes", "rate", "timeLimit", "nemesisInterval"];
 
 /** Trying every workload and fault takes as long as a short simulation, and many seeds have the same cluster. */
-type Remembered<T> = WeakMap<TestSource, Map<string, T>>;
-const WORKLOADS_OF: Remembered<readonly TestConfig[]> = new WeakMap();
+type Remembered<T> = WeakMap<LoadedTest, Map<string, T>>;
+const WORKLOADS_OF: Remembered<readonly TestSpec[]> = new WeakMap();
 const FAULTS_OF: Remembered<readonly PossibleFault[]> = new WeakMap();
 
-function remember<T>(all: Remembered<T>, source: TestSource, options: Setting, find: () => T): T {
+function remember<T>(all: Remembered<T>, source: LoadedTest, options: Setting, find: () => T): T {
   const known = all.get(source) ?? new Map<string, T>();
   const key = JSON.stringify(options);
   const found = known.get(key) ?? find();
@@ -76,74 +90,74 @@ function remember<T>(all: Remembered<T>, source: TestSource, options: Setting, f
   return found;
 }
 
+/** The field of a `Setting` for the name of an option or of a setting. */
+const toField = (name: string): string =>
+  name in TEST_OPTIONS || name.startsWith("set ") ? name : `set ${toKebabCase(name)}`;
+
 /** The options of one attempt. Each step adds to those before. */
 class Draft {
-  readonly #source: TestSource;
+  readonly #source: LoadedTest;
   readonly #seed: number;
   readonly #pick: LabelledDraw;
   readonly #spread: Spread;
-  /** With a field for each setting. */
   #options: Setting;
   /** The options that decide which faults are possible: the given ones, the cluster and the name of the workload. */
   #subject: Setting = {};
   /** What the test's file or the definition decides. */
-  #inherited: RunFlags;
+  #inherited: GivenOptions;
 
-  constructor(source: TestSource, given: Setting, seed: number, draws: { pick: LabelledDraw; spread: Spread }) {
+  constructor(source: LoadedTest, given: Setting, seed: number, draws: { pick: LabelledDraw; spread: Spread }) {
     this.#source = source;
     this.#seed = seed;
     this.#pick = draws.pick;
     this.#spread = draws.spread;
-    this.#options = splitSettings(given);
-    this.#inherited = source.options ?? {};
+    this.#options = given;
+    this.#inherited = source.options;
   }
 
   complete(): ParseResult<DrawnTest> {
-    const code = createCode(this.#source, this.#flags());
-    if (!code.ok) return code;
-    const { database } = code.value;
-    const usual = Object.entries(readRunOptions(database.programs?.definition.run ?? {}, () => undefined));
-    this.#inherited = {
-      ...Object.fromEntries(usual.filter(([name]) => !SUGGESTED.includes(name))),
-      ...this.#inherited,
-    };
-    this.#drawCluster(database);
-    this.#subject = this.#options;
-    const calm = this.#drawWorkload(database);
+    const problems: string[] = [];
+    const { database } = this.#source;
+    const settings = readDatabaseSettings(database, this.#load().options, problems);
+    this.#drawCluster(database.listChoices?.(settings) ?? []);
+    const cluster = configureCluster(this.#load(), this.#seed, problems);
+    if (cluster === null || problems.length > 0) return { ok: false, problems };
+    const usual = normalizeOptions(cluster.database.defaults, () => undefined);
+    // The timeout of the reference store follows from the delays that were just drawn.
+    const suggested = database.name === REFERENCE ? [...SUGGESTED, "timeout"] : SUGGESTED;
+    this.#inherited = mergeOptions(omit(usual, suggested), this.#inherited);
+    const calm = this.#drawWorkload(cluster);
     if (!calm.ok) return calm;
     this.#drawLoadAndFaults(calm.value);
-    const planned = planTest(this.#source, this.#flags(), this.#seed);
+    const planned = this.#options["nemesis"] === "all" ? planTest(this.#load()) : planOnCluster(this.#load(), cluster);
     if (!planned.ok) return planned;
     if (!expectsSomething(planned.value.test)) return { ok: false, problems: [NOTHING_PROMISED] };
-    const scheduled = resolveFaultSchedule(planned.value.test, planned.value.flags.faults ?? null);
-    return scheduled.ok ? { ok: true, value: { ...scheduled.value, setting: joinSettings(this.#options) } } : scheduled;
+    return { ok: true, value: { planned: planned.value, setting: this.#options } };
   }
 
-  #flags(more: Setting = {}): RunFlags {
-    const { db: _, ...options } = joinSettings({ ...this.#options, ...more });
-    return toFlags(options);
+  #load(more: Setting = {}): LoadedTest {
+    return withOptions(this.#source, { ...toOptions({ ...this.#options, ...more }), seed: this.#seed });
   }
 
   #has(name: string): boolean {
-    const settings = (this.#inherited.set ?? []).flatMap((text) => text.split(",")).map((text) => text.split("=")[0]);
-    const isSet = settings.some((one) => name === `set ${one}` || toKebabCase(name) === one);
-    const inherited: unknown = Reflect.get(this.#inherited, name.replace(/^faultParam .*/, "faultParam"));
-    return name in this.#options || inherited !== undefined || isSet;
+    const field = toField(name);
+    const isSet = (written: string): boolean => [field, `set ${toKebabCase(field)}`].includes(written);
+    const settings = Object.keys(this.#inherited.set ?? {}).map((setting) => `set ${setting}`);
+    return this.#inherited[field] !== undefined || [...Object.keys(this.#options), ...settings].some(isSet);
   }
 
   /** Unless the option has a value already. */
   #add(options: { readonly [name: string]: string | number | null }): void {
     for (const [name, value] of Object.entries(options))
-      if (value !== null && !this.#has(name)) this.#options = { ...this.#options, [name]: String(value) };
+      if (value !== null && !this.#has(name)) this.#options = { ...this.#options, [toField(name)]: String(value) };
   }
 
-  #choose(choices: Choices): void {
+  #choose(choices: Choices, prefix = ""): void {
     for (const [name, values] of Object.entries(choices))
-      this.#add({ [name]: pickOne(values, name === "nodes" ? this.#spread(name) : this.#pick(name)) });
+      this.#add({ [prefix + name]: pickOne(values, name === "nodes" ? this.#spread(name) : this.#pick(name)) });
   }
 
-  #drawCluster(database: Database): void {
-    const clusters = database.listChoices?.({ ...this.#source.options, ...this.#flags() }) ?? [];
+  #drawCluster(clusters: readonly Choices[]): void {
     if (clusters.length === 0) return;
     const { nodes = [null], ...settings } = pickOne(clusters, this.#spread("cluster"));
     // These name the nodes, or count them.
@@ -151,19 +165,18 @@ class Draft {
     this.#choose(isPlaced ? settings : { nodes, ...settings });
   }
 
-  /** The test so far, without faults. */
-  #planCalm(more: Setting = {}): ParseResult<PlannedCode> {
-    const options = withoutFaults(this.#source.options ?? {});
-    return planTest({ ...this.#source, options }, withoutFaults(this.#flags(more)), this.#seed);
-  }
-
-  #drawWorkload(database: Database): ParseResult<PlannedCode> {
+  /** Returns the test so far, without faults. */
+  #drawWorkload(cluster: PlanContext): ParseResult<PlannedTest> {
+    const { database } = cluster;
+    const plan = (more?: Setting) =>
+      planOnCluster({ ...this.#source, options: withoutFaults(this.#load(more).options) }, cluster);
+    this.#subject = this.#options;
     // A program with workloads of its own has no way to say which it supports.
-    if (this.#source.workload !== undefined || database.createWorkload !== undefined) return this.#planCalm();
+    if (this.#source.workload !== undefined || database.workloads !== undefined) return plan();
     if (!this.#has("workload")) {
       const tests = remember(WORKLOADS_OF, this.#source, this.#options, () =>
-        WORKLOAD_NAMES.flatMap((workload) => {
-          const planned = this.#planCalm({ workload });
+        [...WORKLOADS.keys()].flatMap((workload) => {
+          const planned = plan({ workload });
           return planned.ok && expectsSomething(planned.value.test) ? planned.value.test : [];
         }),
       );
@@ -175,18 +188,21 @@ class Draft {
         this.#add({ workload: chooseWorkload(telling.length > 0 ? telling : tests, this.#spread("workload")) });
     }
     this.#subject = this.#options;
-    const name = this.#options["workload"] ?? this.#inherited.workload ?? "";
+    const name = this.#options["workload"] ?? String(this.#inherited["workload"]);
     // A delete is a write of null, and a definition does not say whether its store reads that back as absent.
-    const options = Object.entries<WorkloadOption>(definitionOf({ name })?.options ?? {}).filter(
-      ([option]) => option !== "deleteRate" || database.programs === undefined,
+    const options = Object.entries(WORKLOADS.get(name)?.options ?? {}).filter(
+      ([option]) => option !== "deleteRate" || database.info.name === REFERENCE,
     );
-    this.#choose(Object.fromEntries(options.flatMap(([option, { drawn }]) => (drawn ? [[option, drawn]] : []))));
-    return this.#planCalm();
+    const drawn = options.flatMap(([option, schema]) =>
+      readMeta(schema).drawn ? [[option, readMeta(schema).drawn]] : [],
+    );
+    this.#choose(Object.fromEntries(drawn), WORKLOAD_PREFIX);
+    return plan();
   }
 
-  #drawLoadAndFaults(planned: PlannedCode): void {
-    const { test, code } = planned;
-    const { failoverMs = FAILOVER_MS, withoutFaults: excluded = [] } = code.database.tolerance?.(test) ?? {};
+  #drawLoadAndFaults(planned: PlannedTest): void {
+    const { test, database } = planned;
+    const { failoverMs = FAILOVER_MS, withoutFaults: excluded = [] } = database.campaign;
     // A single node has no others that go on without it.
     const paces = PACES.filter(({ needsPeers }) => !needsPeers || test.nodes.length > 1);
     const isStream = STREAMS.includes(test.workload.name);
@@ -199,7 +215,7 @@ class Draft {
     const pace = kinds.length === 0 ? CALM : wanted === CALM ? BRIEF : wanted;
     const limitMs = this.#has("timeLimit") || this.#has("faults") ? test.timeLimitMs : null;
     const { faultLength, nemesisInterval, ...load } = drawTiming(
-      { pace, failoverMs, kinds, test, limitMs },
+      { pace, failoverMs, kinds, test, limitMs, delayMs: database.support.delayMs ?? 0 },
       this.#pick,
     );
     this.#add(limitMs === null ? load : { ...load, timeLimit: null });
@@ -210,18 +226,18 @@ class Draft {
     const isOutage = pace === OUTAGE;
     const killsAll =
       !excluded.includes("kill-all") && !isOutage && (kinds.includes("kill") || kinds.includes("damage"));
-    const targets = [null, null, leadershipOf(test.protocol) === "none" ? null : "leader", killsAll ? "all" : null];
+    const targets = [null, null, database.support.faults.hasLeader ? "leader" : null, killsAll ? "all" : null];
     // A slow disk matters when its node crashes meanwhile, so the kinds must not take turns.
     const hasSlowCrashes = kinds.includes("disk") && kinds.includes("kill");
-    if (hasSlowCrashes) this.#add({ "faultParam kill.signals": "SIGKILL" });
+    if (hasSlowCrashes) this.#add({ "kill.signals": "SIGKILL" });
     this.#choose({
-      target: test.nodes.length === 1 || this.#has("partitions") ? [null] : targets,
+      target: test.nodes.length === 1 || this.#has("partition.shapes") ? [null] : targets,
       schedule:
         kinds.length === 1 || isOutage || hasSlowCrashes ? [null] : [null, null, null, null, ...TIMINGS.slice(1)],
     });
     if (kinds.includes("partition") && this.#options["target"] !== "leader" && test.datacenters === undefined) {
       const shapes = isOutage ? ["one"] : drawSome(test.nemesis.partitions, 0.3, this.#pick, "shapes");
-      this.#add({ partitions: shapes.join(",") });
+      this.#add({ "partition.shapes": shapes.join(",") });
     }
     this.#drawParams(faults, failoverMs, !isOutage && this.#pick("flaps") < 0.2);
   }
@@ -230,7 +246,7 @@ class Draft {
     // The first word is the usual one, such as SIGKILL.
     for (const [param, words] of faults.flatMap(({ params }) => Object.entries(params))) {
       const some = this.#pick(`usual/${param}`) < 0.6 ? words.slice(0, 1) : drawSome(words, 0.5, this.#pick, param);
-      this.#add({ [`faultParam ${param}`]: some.join(",") });
+      this.#add({ [param]: some.join(",") });
     }
     // Delays and downtimes matter in relation to the timeouts of the database.
     const times = `${formatMs(0.01 * failoverMs)}..${formatMs(0.4 * failoverMs)}`;
@@ -238,22 +254,16 @@ class Draft {
       const kind = faults.find((fault) => spec.kinds.some((owner) => owner === fault.kind))?.kind;
       if (kind === undefined || kind === "clock" || spec.among !== undefined) continue;
       if (param.startsWith("flap.")) {
-        if (flaps) this.#add({ [`faultParam ${param}`]: spec.limits.unit === "ms" ? times : "0.5" });
-      } else if (spec.limits.unit === "ms" && this.#pick(`times/${kind}`) < 0.6)
-        this.#add({ [`faultParam ${param}`]: times });
+        if (flaps) this.#add({ [param]: spec.limits.unit === "ms" ? times : "0.5" });
+      } else if (spec.limits.unit === "ms" && this.#pick(`times/${kind}`) < 0.6) this.#add({ [param]: times });
     }
   }
 
-  #chooseFaults({ test, code, flags }: PlannedCode, pace: Pace): readonly Pick<PossibleFault, "kind" | "params">[] {
-    const given = this.#options["nemesis"] ?? this.#inherited.nemesis;
+  #chooseFaults(planned: PlannedTest, pace: Pace): readonly Pick<PossibleFault, "kind" | "params">[] {
+    const given = this.#options["nemesis"] ?? this.#inherited["nemesis"]?.toString();
+    const { test } = planned;
     if (this.#has("faults") || given === "none" || (given === undefined && pace === CALM)) return [];
-    const custom = {
-      faults: (code.faults ?? []).map(({ name }) => name),
-      ...(test.workload.name === "custom" && { workload: test.workload }),
-    };
-    const possible = remember(FAULTS_OF, this.#source, this.#subject, () =>
-      listPossibleFaults(code.database, { ...flags, custom }, test),
-    );
+    const possible = remember(FAULTS_OF, this.#source, this.#subject, () => listPossibleFaults(planned));
     const promised = possible.filter(({ keepsClaims }) => keepsClaims || test.checkers !== undefined);
     if (given === undefined) return drawSubset(promised, pace, test.nodes.length, this.#pick);
     if (given === "all") return promised;
@@ -280,9 +290,9 @@ const WORKLOAD_WEIGHTS: { readonly [name: string]: number } = {
 };
 
 /** Each part of the database's interface gets the same share: registers, transactions, and every workload with operations of its own. */
-function chooseWorkload(tests: readonly TestConfig[], share: number): string {
+function chooseWorkload(tests: readonly TestSpec[], share: number): string {
   const workloads = tests.map(({ workload }) => {
-    const isTransactional = createWorkload(workload, { seed: 0, concurrency: 2 }).mapping !== null;
+    const isTransactional = WORKLOADS.get(workload.name)?.().mapping !== undefined;
     const group = isRegister(workload) ? "registers" : isTransactional ? "transactions" : workload.name;
     return { name: workload.name, group, weight: WORKLOAD_WEIGHTS[workload.name] ?? 1 };
   });
@@ -358,9 +368,11 @@ interface TimingInput {
   readonly pace: Pace;
   readonly failoverMs: number;
   readonly kinds: readonly string[];
-  readonly test: TestConfig;
+  readonly test: TestSpec;
   /** Null: the length of the run is drawn too. */
   readonly limitMs: number | null;
+  /** By which the database delays replication on purpose. */
+  readonly delayMs: number;
 }
 
 /**
@@ -373,7 +385,7 @@ const COSTS = {
 } as const;
 const SIMULATED_OPERATIONS = [250, 1200] as const;
 
-function drawTiming({ pace, failoverMs, kinds, test, limitMs }: TimingInput, pick: LabelledDraw) {
+function drawTiming({ pace, failoverMs, kinds, test, limitMs, delayMs }: TimingInput, pick: LabelledDraw) {
   const between = ([low, high]: readonly [number, number], label: string): number => low * (high / low) ** pick(label);
   const clamp = (value: number, [low, high]: readonly [number, number]): number => Math.min(Math.max(value, low), high);
   const { rounds, startMs, runMs, timeoutMs } = COSTS[test.simulated === true ? "simulated" : "real"];
@@ -386,8 +398,6 @@ function drawTiming({ pace, failoverMs, kinds, test, limitMs }: TimingInput, pic
   const timeLimitMs =
     limitMs ?? clamp(pace === OUTAGE ? 1.35 * longest * unitMs : rounds * intervalMs, [runMs[0], runMaxMs]);
   const realRates = pace === CALM || pace === OUTAGE ? ["max"] : ["max", "max", "100", "300"];
-  const { protocol } = test;
-  const delayMs = ("replicationDelayMs" in protocol ? protocol.replicationDelayMs?.[1] : null) ?? 0;
   // Without faults, an operation must have the time for its messages.
   const timeoutMinMs = Math.max(timeoutMs[0], 2 * delayMs);
   const clients = pace === OUTAGE && test.simulated !== true ? [OUTAGE_CLIENTS] : [4, 10, 10, 16];

@@ -1,8 +1,9 @@
 /** What the experiments keep of a run, computed from its history and verdict. */
 
-import { findHistory, readConfig, readVerdict } from "../run/run-directory.js";
 import { readHistoryFile } from "../run/history-file.js";
-import { type JudgedRun, measureRun } from "./figures.js";
+import { findHistory, readConfig, readVerdict } from "../run/run-directory.js";
+import type { JudgedHistory } from "../run/run.js";
+import { measureRun } from "./figures.js";
 import { summarizeOutcome } from "./run-outcome.js";
 
 /** `checkers`: those whose verdicts the evaluation needs. */
@@ -14,7 +15,7 @@ export const EVALUATIONS = {
 } as const satisfies {
   readonly [name: string]: {
     readonly checkers: readonly string[];
-    readonly evaluate: (run: JudgedRun) => unknown;
+    readonly evaluate: (run: JudgedHistory) => unknown;
   };
 };
 

@@ -1,47 +1,35 @@
 /**
  * Restricts a test to a subset of its nodes. The remaining nodes are renamed to n1, n2, ... in order, as in any cluster
  * of that size. Faults keep only their effect on the remaining nodes, and quorums are scaled so that a majority stays a
- * majority. Pure.
+ * majority.
  */
 
 import { CLIENTS, type Fault, type Grudge, type NodeName, type TimedFault } from "../../nemesis/index.js";
-import type { ExternalProtocol, FaultSchedule } from "../config/config.js";
-import { leadershipOf, modeOf } from "../config/modes.js";
-import type { ProtocolConfig } from "../replica/protocol/wire.js";
-import type { TestConfig } from "../config/flags.js";
+import { type PlannedTest, restoreTest, withOptions } from "../config/plan.js";
 
-/** A test and its fault schedule. */
-export interface PlannedTest {
-  readonly test: TestConfig;
-  readonly schedule: FaultSchedule;
-}
-
-type Protocol = ProtocolConfig | ExternalProtocol;
-
-/** The node that must remain, because it leads the cluster from the start. */
-function requiredNode(protocol: Protocol, nodes: readonly NodeName[]): NodeName | undefined {
-  // For an external database this is unknown, so the first node is kept.
-  if (protocol.mode === "external") return nodes[0];
-  const leadership = leadershipOf(protocol);
-  return typeof leadership === "object" ? leadership.always : modeOf(protocol).hub?.(protocol);
-}
-
-/** `kept`: indices into the nodes of the test. Returns null if the protocol cannot run with so few nodes. */
-export function restrictToNodes({ test, schedule }: PlannedTest, kept: readonly number[]): PlannedTest | null {
-  const { nodes, protocol } = test;
-  const required = requiredNode(protocol, nodes);
+/** `kept`: indices into the nodes of the test. Returns null if the database cannot run with so few nodes. */
+export function restrictToNodes(planned: PlannedTest, kept: readonly number[]): PlannedTest | null {
+  const { test, schedule, database, loaded } = planned;
+  const { nodes } = test;
+  const { fixedLeader, hub } = database.support;
+  // The node that leads from the start must remain. A database that cannot adapt itself may rely on its first one.
+  const required = fixedLeader ?? hub ?? (database.restrict === undefined ? nodes[0] : undefined);
   const remaining = nodes.filter((node, i) => node === required || kept.includes(i));
-  if (remaining.length === nodes.length) return { test, schedule };
+  if (remaining.length === nodes.length) return planned;
   // Renamed nodes would be in other data centres.
   if (remaining.length === 0 || test.datacenters !== undefined) return null;
   const names = new Map(remaining.map((node, i) => [node, `n${i + 1}`]));
-  const fewer = restrictProtocol(protocol, nodes.length, names);
-  if (fewer === null) return null;
+  const set = database.restrict === undefined ? {} : database.restrict(remaining);
+  if (set === null) return null;
   const faults = schedule.faults.flatMap((timed): readonly TimedFault[] => {
     const fault = restrictFault(timed.fault, names);
     return fault === null ? [] : [{ ...timed, fault }];
   });
-  return { test: { ...test, nodes: [...names.values()], protocol: fewer }, schedule: { format: 1, faults } };
+  const fewer = restoreTest(withOptions(loaded, { set }), {
+    test: { ...test, nodes: [...names.values()] },
+    schedule: { format: 1, faults },
+  });
+  return fewer.ok ? fewer.value : null;
 }
 
 /** Old name -> new name, of the remaining nodes. */
@@ -77,10 +65,4 @@ function restrictGrudge(grudge: Grudge, names: Names): Grudge {
     return hears === undefined || heard.length === 0 ? [] : [[hears, heard] as const];
   });
   return Object.fromEntries(entries);
-}
-
-function restrictProtocol(protocol: Protocol, before: number, names: Names): Protocol | null {
-  if (protocol.mode === "external") return protocol;
-  const mode = modeOf(protocol);
-  return mode.restrict === undefined ? protocol : mode.restrict(protocol, { before, names });
 }

@@ -1,20 +1,14 @@
 /** What a sweep keeps of one run. It measures nothing itself: the figures are those of the run's verdict and report. */
 
 import * as z from "zod";
-import type { History } from "../../checker/history/operation.js";
-import { isEvidence, nameProperty, type RunVerdict } from "../../checker/judge.js";
+import { isEvidence, nameProperty } from "../../checker/judge.js";
 import type { KindFigures } from "../../checker/run/performance-details.js";
-import { measurePerformance } from "../../checker/run/performance.js";
 import { isStuttering } from "../../checker/run/performance-text.js";
-import type { TestConfig } from "../config/flags.js";
+import { measurePerformance } from "../../checker/run/performance.js";
+import type { TestSpec } from "../core/test-spec.js";
 import { truncate } from "../report/chart/format.js";
 import { latencySchema, readCheckerDetails } from "../report/findings.js";
-
-export interface JudgedRun {
-  readonly config: TestConfig;
-  readonly history: History;
-  readonly verdict: RunVerdict;
-}
+import type { JudgedHistory } from "../run/run.js";
 
 const status = z.enum(["valid", "unknown", "invalid"]);
 const latency = latencySchema.nullable();
@@ -53,7 +47,7 @@ export type RunFigures = Readonly<z.output<typeof runFigures>>;
 
 /** A run with its place in the sweep. */
 export interface MeasuredRun extends RunFigures {
-  readonly config: TestConfig;
+  readonly config: TestSpec;
   /** Index into the settings of the plan. */
   readonly setting: number;
   readonly repeat: number;
@@ -63,7 +57,7 @@ export interface MeasuredRun extends RunFigures {
 
 const BECAUSE_MAX = 300;
 
-export function measureRun({ history, verdict }: JudgedRun): RunFigures {
+export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
   const { read, write, faults } = measurePerformance(history);
   const { fresh } = readCheckerDetails(verdict);
   const isClaimed = ({ checker }: { readonly checker: string }): boolean => verdict.claims.includes(checker);

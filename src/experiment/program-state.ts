@@ -2,13 +2,11 @@
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
-import { hostname, tmpdir } from "node:os";
-import { join, relative, resolve } from "node:path";
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { hostname } from "node:os";
+import { join, relative } from "node:path";
 import * as z from "zod";
-import type { DatabaseDefinition, LaunchCommand, NodeSpec } from "../definition/database.js";
-import { findProgram } from "../definition/installed-program.js";
-import type { Database } from "../run/database.js";
+import type { ConfiguredDatabase } from "../core/database.js";
 
 const digests = z.record(z.string(), z.string());
 
@@ -30,9 +28,8 @@ const SKIPPED_FOLDER = /^(\..*|node_modules|runs|target|__pycache__)$/;
 /** Outside of a repository the working directory may be anything, such as a home directory. */
 const FOLDERS_MAX = 500;
 
-/** `databases`: those that the user defined or installed; none for the reference store, which is part of kvtest. */
 export function readProgramState(
-  databases: readonly NonNullable<Database["programs"]>[],
+  databases: readonly Pick<ConfiguredDatabase, "listFiles">[],
   suite: string | null,
 ): ProgramState {
   const commit = git("rev-parse", "HEAD")?.trim() ?? null;
@@ -40,12 +37,11 @@ export function readProgramState(
     git(...args)
       ?.split("\0")
       .filter(Boolean) ?? [];
-  const uncommitted =
-    databases.length === 0
-      ? []
-      : commit === null
-        ? listFiles(".")
-        : list("ls-files", "-z", "--others", "--exclude-standard");
+  const uncommitted = databases.every((database) => database.listFiles === undefined)
+    ? []
+    : commit === null
+      ? listFiles(".")
+      : list("ls-files", "-z", "--others", "--exclude-standard");
   const sources = [
     ...(suite === null ? [] : [relative(".", suite)]),
     ...(commit === null ? [] : listChangedFiles()),
@@ -58,7 +54,7 @@ export function readProgramState(
           .some((name) => SKIPPED_FOLDER.test(name)),
     ),
   ];
-  const programs = databases.flatMap(({ definition, cwd }) => listPrograms(definition, cwd));
+  const programs = databases.flatMap((database) => database.listFiles?.() ?? []).filter(isFile);
   const digestAll = (files: readonly string[]) =>
     Object.fromEntries(files.toSorted().map((file) => [file, digest(file)]));
   return { commit, sources: digestAll(sources), programs: digestAll(programs), host: hostname() };
@@ -107,29 +103,6 @@ function listFiles(root: string): readonly string[] {
         folders.push(join(folder, entry.name));
     }
   return files;
-}
-
-/** The files that the definition names: its programs, and arguments that are files. */
-function listPrograms(
-  { start, client, programs = [], files = [], bin }: DatabaseDefinition,
-  cwd: string,
-): readonly string[] {
-  const launch = typeof start === "function" ? askForCommand(start) : start;
-  const commands = [launch, typeof client === "object" ? client : null, ...programs].flatMap((one) => one ?? []);
-  const from = resolve(cwd, launch?.cwd ?? ".");
-  const named = commands.flatMap((one) => [
-    ...[one.command ?? "", ...(("args" in one && one.args) || [])].map((word) => resolve(from, word)),
-    (bin === undefined ? findProgram(one.command ?? "") : resolve(bin, one.command ?? "")) ?? "",
-  ]);
-  return [...named, ...files.map((file) => resolve(from, file))].filter(isFile);
-}
-
-/** The function may write to the node's directory. */
-function askForCommand(start: (node: NodeSpec) => LaunchCommand): LaunchCommand | null {
-  const dataDir = mkdtempSync(join(tmpdir(), "kvtest-"));
-  const launch = attempt(() => start({ name: "n1", index: 0, host: "127.0.0.1", port: 1, dataDir, peers: [] }));
-  rmSync(dataDir, { recursive: true, force: true });
-  return launch;
 }
 
 const MISSING = "missing";

@@ -3,8 +3,8 @@
 import { formatCount, formatDuration, formatNumber, formatPercent } from "../../checker/base/text.js";
 import { parseConsistencyName } from "../../checker/consistency/models.js";
 import { describeLostWrites } from "../../checker/run/lost-writes.js";
-import { parseExpectation } from "../config/expectation.js";
-import type { Guarantees } from "../config/guarantees.js";
+import { parseExpectation } from "../core/expectation.js";
+import type { Guarantees } from "../core/guarantees.js";
 import type { MeasuredRun } from "./figures.js";
 import type { SweepPlan, SweepTask } from "./sweep-plan.js";
 

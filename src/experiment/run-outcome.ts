@@ -4,14 +4,14 @@ import * as z from "zod";
 import { isArray, isObject, type Json } from "../../checker/base/json.js";
 import { countEach } from "../../checker/base/lists.js";
 import { columnsOf, OK } from "../../checker/history/operation-columns.js";
+import type { History } from "../../checker/history/operation.js";
+import { isEvidence, type RunVerdict } from "../../checker/judge.js";
 import type { CompletionDetails } from "../../checker/run/completion.js";
 import { countMainOperations } from "../../checker/run/run-record.js";
 import { definitionOf, FAULT_KINDS } from "../../nemesis/fault.js";
-import type { JudgedRun } from "./figures.js";
-import type { History } from "../../checker/history/operation.js";
-import { isEvidence, type RunVerdict } from "../../checker/judge.js";
 import { describeFinding } from "../report/finding.js";
 import { describeViolations } from "../report/violations.js";
+import type { JudgedHistory } from "../run/run.js";
 
 export const violation = z.object({
   /** The checker that found it. */
@@ -82,7 +82,7 @@ export interface RunOutcome {
 
 const PICTURE_COLUMNS = 80;
 
-export function summarizeOutcome({ config, history, verdict }: JudgedRun): RunOutcome {
+export function summarizeOutcome({ config, history, verdict }: JudgedHistory): RunOutcome {
   const claimed = verdict.verdicts.filter(({ checker }) => verdict.claims.includes(checker));
   const coverage = claimed.find((one) => isEvidence(one) && one.status === "unknown");
   const incomplete = claimed.find(
@@ -110,7 +110,7 @@ export function summarizeOutcome({ config, history, verdict }: JudgedRun): RunOu
   };
 }
 
-function measureExercised(config: JudgedRun["config"], history: History): Exercised {
+function measureExercised(config: JudgedHistory["config"], history: History): Exercised {
   const fieldOf = (value: Json | undefined, name: string): Json | undefined =>
     isObject(value) ? value[name] : undefined;
   const listEnded = (isEffective: boolean) =>
@@ -123,7 +123,7 @@ function measureExercised(config: JudgedRun["config"], history: History): Exerci
   const leaderChanges = fieldOf(history.run?.find(({ f }) => f === "final")?.value, "leaderChanges");
   const operations = countMainOperations(history);
   return {
-    workloads: { [config.workload.name === "custom" ? config.workload.title : config.workload.name]: 1 },
+    workloads: { [config.workload.name]: 1 },
     nodes: { [config.nodes.length]: 1 },
     faults: Object.fromEntries(countEach(effective.map(({ f }) => f))),
     idle: Object.fromEntries(countEach(listEnded(false).map(({ f }) => f))),

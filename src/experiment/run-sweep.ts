@@ -2,23 +2,23 @@
 
 import { basename, join } from "node:path";
 import { UsageError } from "../core/usage-error.js";
-import { resolveFaultSchedule } from "../spec/faults.js";
 import type { EvaluationResult } from "./evaluations.js";
-import { type RunRequest, withRunner } from "./runner.js";
-import { selectDatabase } from "./settings.js";
+import { type Databases, planSetting } from "./settings.js";
 import {
   appendFinished,
   type FinishedTask,
-  parseTaskSetting,
-  runArguments,
   SWEEP_FILES,
   type SweepPlan,
   type SweepTask,
+  findTaskSeed,
+  formatTaskCommand,
 } from "./sweep-plan.js";
+import { type RunRequest, withWorkers } from "./worker-pool.js";
 
 export interface RunSweepOptions {
   readonly dir: string;
   readonly plan: SweepPlan;
+  readonly databases: Databases;
   readonly tasks: readonly SweepTask[];
   /** Whether simulated runs get a folder with a report too. Default: false. */
   readonly withReports?: boolean;
@@ -33,7 +33,7 @@ export interface RunSweepOptions {
 export function runSweep(options: RunSweepOptions): Promise<void> {
   const { dir, tasks, jobs, signal, onEnd } = options;
   const queue = [...tasks];
-  return withRunner({ label: dir, jobs, signal }, async (run) => {
+  return withWorkers({ label: dir, signal }, async (run) => {
     const takeTasks = async (): Promise<void> => {
       for (let task = queue.shift(); task !== undefined; task = queue.shift()) {
         const began = performance.now();
@@ -56,22 +56,13 @@ export function runSweep(options: RunSweepOptions): Promise<void> {
   });
 }
 
-function toRequest({ dir, plan, withReports = false }: RunSweepOptions, task: SweepTask): RunRequest {
-  const { simulate, db = "reference", faults = null, allowVacuous } = { ...plan.fixed, ...plan.settings[task.setting] };
-  // A file may export code, which cannot be sent to the workers that simulate.
-  // Recording messages would distort the latencies that a sweep measures.
-  if (simulate === undefined || db !== "reference" || withReports)
-    return {
-      args: [
-        "run",
-        ...selectDatabase(runArguments(plan, task)),
-        "--messages",
-        "none",
-        "--out",
-        join(dir, SWEEP_FILES.runs),
-      ],
-    };
-  const planned = resolveFaultSchedule(parseTaskSetting(plan, task), faults);
+function toRequest({ dir, plan, databases, withReports = false }: RunSweepOptions, task: SweepTask): RunRequest {
+  const planned = planSetting(databases, { ...plan.fixed, ...plan.settings[task.setting] }, findTaskSeed(plan, task));
   if (!planned.ok) throw new UsageError("invalid faults:", planned.problems);
-  return { ...planned.value, allowVacuous: allowVacuous !== undefined };
+  if (planned.value.test.simulated === true && !withReports) return { test: planned.value, kept: null };
+  // Recording messages would distort the latencies that a sweep measures.
+  return {
+    test: planned.value,
+    kept: { out: join(dir, SWEEP_FILES.runs), command: formatTaskCommand(plan, task), messages: "none" },
+  };
 }

@@ -1,48 +1,110 @@
-/** Parses flags with several values each and combines them into settings. Pure. */
+/** Parses options with several values each and combines them into settings. Pure. */
 
 import { toKebabCase } from "../../checker/base/text.js";
-import { toWords } from "../config/protocol-flags.js";
-import { REFERENCE_DB } from "../config/external-test.js";
+import { isFaultSetting, FAULT_SETTINGS } from "../config/faults.js";
+import { type LoadedTest, requireDatabase } from "../config/load.js";
+import {
+  formatOptions,
+  type GivenOptions,
+  NEMESIS_OPTIONS,
+  DB_OPTION,
+  TEST_OPTIONS,
+  normalizeOptions,
+} from "../config/options.js";
+import { type PlannedTest, planTest, withOptions } from "../config/plan.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import type { ParseResult } from "../core/test-spec.js";
+import { type Options, type Given, readMeta } from "../option.js";
+import { REFERENCE } from "../reference/database.js";
+import { findStoreSetting } from "../reference/settings.js";
 
 export interface SweepAxis {
-  /** In camel case, as commander names it: writeQuorum. */
+  /** A field of a `Setting`. */
   readonly flag: string;
   readonly values: readonly string[];
 }
 
-/**
- * Flags of `kvtest run` in camel case and their values. A flag with an empty value takes none: `simulate`, or
- * `noCas`.
- */
-export type Setting = { readonly [flag: string]: string };
+/** Options of a test in camel case, `db`, and `set NAME` for each setting. A switch that is on has an empty value. */
+export type Setting = { readonly [field: string]: string };
 
-/** Flags that can be given several times. A setting contains all values of such a flag, separated by spaces. */
-const REPEATABLE: readonly string[] = ["set", "faultParam"];
+const SET = "set ";
 
-/** Each begins with its name, so a value may have spaces. */
-const splitRepeated = (values: string): readonly string[] => values.split(/ (?=[\w.-]+=)/);
+/** The options of its test. `db` is not among them. */
+export function toOptions(setting: Setting): GivenOptions {
+  const entries = Object.entries(setting).filter(([field]) => field !== "db");
+  const set = entries
+    .filter(([field]) => field.startsWith(SET))
+    .map(([field, value]) => [field.slice(SET.length), value]);
+  const options = entries
+    .filter(([field]) => !field.startsWith(SET))
+    .map(([field, value]) => [field, value === "" || value]);
+  return { ...Object.fromEntries(options), set: Object.fromEntries(set) };
+}
 
-/** The setting as arguments of `kvtest run`. */
-export const toArguments = (setting: Setting): readonly string[] =>
-  Object.entries(setting).flatMap(([flag, value]) => {
-    const name = `--${toKebabCase(flag)}`;
-    if (value === "") return [name];
-    return REPEATABLE.includes(flag) ? splitRepeated(value).flatMap((one) => [name, one]) : toWords(flag, value);
-  });
+/** The setting as arguments of `kvtest run`, for people to copy. */
+export const formatArguments = (setting: Setting): string =>
+  formatOptions({ db: setting["db"], ...toOptions(setting) })
+    .map(quoteArgument)
+    .join(" ");
 
-/** Without `--db`, a `kvtest run` would test the database of a suite in its directory. */
-export const selectDatabase = (args: readonly string[]): readonly string[] =>
-  args.includes("--db") ? args : ["--db", REFERENCE_DB, ...args];
+/** Whether the field says which faults a test has. */
+export const isAboutFaults = (field: string): boolean =>
+  field in NEMESIS_OPTIONS || isFaultSetting(field.slice(SET.length));
 
-/** The setting as commander parses these arguments. */
-export const toFlags = (setting: Setting): { readonly [flag: string]: string | boolean | readonly string[] } =>
-  Object.fromEntries(
-    Object.entries(setting).map(([flag, value]) => {
-      if (value !== "") return [flag, REPEATABLE.includes(flag) ? splitRepeated(value) : value];
-      const [, first = "", rest = ""] = /^no([A-Z])(.*)$/.exec(flag) ?? [];
-      return first === "" ? [flag, true] : [first.toLowerCase() + rest, false];
-    }),
-  );
+/** The options of a test, without the seed and those for a cluster that is already running. */
+export const SWEPT_OPTIONS: Options = Object.fromEntries(
+  Object.entries({ ...DB_OPTION, ...TEST_OPTIONS }).filter(
+    ([name]) => !["seed", "endpoints", "nodeCommand"].includes(name),
+  ),
+);
+
+/** `given`: as on the command line. Appends a problem for each option with invalid values. */
+export function readAxes(
+  given: Given,
+  problems: string[],
+): { readonly axes: readonly SweepAxis[]; readonly fixed: Setting } {
+  const isReference = (given["db"] ?? REFERENCE) === REFERENCE;
+  const { set = {} } = normalizeOptions({ set: given["set"] }, (problem) => problems.push(problem));
+  const fields = [
+    ...Object.entries(SWEPT_OPTIONS).flatMap(([name, schema]) =>
+      name === "set" ? [] : { field: name, value: given[name], schema },
+    ),
+    ...Object.entries(set).map(([name, value]) => ({
+      field: SET + name,
+      value,
+      schema: FAULT_SETTINGS[name] ?? (isReference ? findStoreSetting(name) : undefined),
+    })),
+  ];
+  const axes: SweepAxis[] = [];
+  const fixed: { [field: string]: string } = {};
+  for (const { field, value, schema } of fields) {
+    if (value === undefined || value === false) continue;
+    const written = value === true ? "" : String(value);
+    const isRange = schema !== undefined && readMeta(schema).placeholder === "<min..max>";
+    // All expectations apply to every run. A setting may be empty.
+    const values =
+      written === "" || field === "expect" ? [written] : parseValues(written, isRange, field.startsWith(SET));
+    if ("problem" in values) problems.push(`${formatArguments({ [field]: written })}: ${values.problem}`);
+    else if (values.length > 1) axes.push({ flag: field, values });
+    else fixed[field] = values[0] ?? "";
+  }
+  return { axes, fixed };
+}
+
+/** The databases that settings name, by the value of `db`. */
+export type Databases = ReadonlyMap<string, LoadedTest>;
+
+/** Executes the code of the files that the settings name. @throws UsageError */
+export async function loadDatabases(settings: readonly Setting[]): Promise<Databases> {
+  const databases = new Map<string, LoadedTest>();
+  for (const name of new Set(settings.map(({ db = REFERENCE }) => db)))
+    databases.set(name, await requireDatabase(name));
+  return databases;
+}
+
+/** The test that `kvtest run` makes of this setting. `databases`: has its database. */
+export const planSetting = (databases: Databases, setting: Setting, seed: number): ParseResult<PlannedTest> =>
+  planTest(withOptions(databases.get(setting["db"] ?? REFERENCE)!, { ...toOptions(setting), seed }));
 
 const RANGE = /^(\d+)\.\.(\d+)(?:\/(\d+))?$/;
 
@@ -53,9 +115,13 @@ export const SETTINGS_MAX = 10_000;
  * Parses the values of a flag, separated by commas. `1..5` means 1, 2, 3, 4, 5 and `100..500/100` has a step of 100.
  * `+` stands for a comma within one value: `none,partition+kill` are two values.
  *
- * `isRange`: values of this flag have the form a..b themselves and are not expanded.
+ * `isRange`: values of this flag have the form a..b themselves and are not expanded. `isText`: other values may have two dots, as paths do.
  */
-export function parseValues(text: string, isRange: boolean): readonly string[] | { readonly problem: string } {
+export function parseValues(
+  text: string,
+  isRange: boolean,
+  isText = false,
+): readonly string[] | { readonly problem: string } {
   const parts = text.split(",").map((part) => part.trim());
   // "eu=3,us=3" is a single value, and so is "read=90,write=10".
   const values = parts.length > 1 && parts.every((part) => /^[^+]+=[^+]+$/.test(part)) ? [parts.join("+")] : parts;
@@ -64,7 +130,7 @@ export function parseValues(text: string, isRange: boolean): readonly string[] |
   for (const value of values) {
     const match = isRange ? null : RANGE.exec(value);
     if (match === null) {
-      if (!isRange && value.includes(".."))
+      if (!isRange && !isText && value.includes(".."))
         return { problem: `invalid range: "${value}" (expected whole numbers, such as 1..5)` };
       all.push(value.replaceAll("+", ","));
       continue;
@@ -79,54 +145,6 @@ export function parseValues(text: string, isRange: boolean): readonly string[] |
   return [...new Set(all)];
 }
 
-/**
- * All combinations of the values of a flag that is given several times: `["wait=0,1", "reads=any"]` becomes
- * `["wait=0 reads=any", "wait=1 reads=any"]`. `+` stands for a comma, as in `parseValues`. With `hasRanges`, whole numbers
- * such as `1..5` are expanded as there; other values with dots, such as paths, stay.
- */
-export function combineRepeated(
-  texts: readonly string[],
-  hasRanges: boolean,
-): readonly string[] | { readonly problem: string } {
-  let combined: readonly string[] = [""];
-  // "a=1,b=2" has two names.
-  for (const text of texts.flatMap((one) => one.split(/,(?=[^,=]+=)/))) {
-    const [, name = text, list = ""] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
-    const values = new Set<string>();
-    for (const part of list.split(",")) {
-      const expanded = hasRanges && RANGE.test(part) ? parseValues(part, false) : [part.replaceAll("+", ",")];
-      if ("problem" in expanded) return expanded;
-      for (const value of expanded) values.add(value);
-    }
-    if (combined.length * values.size > SETTINGS_MAX) return { problem: `more than ${SETTINGS_MAX} settings` };
-    combined = combined.flatMap((before) => [...values].map((value) => `${before} ${name}=${value}`.trim()));
-  }
-  return combined;
-}
-
-/** With a field such as `set NAME` for each value of these repeatable flags, instead of one field for all of them. */
-export const splitSettings = (setting: Setting, flags: readonly string[] = REPEATABLE): Setting => ({
-  ...Object.fromEntries(Object.entries(setting).filter(([flag]) => !flags.includes(flag))),
-  ...Object.fromEntries(
-    flags.flatMap((flag) =>
-      (setting[flag] === undefined ? [] : splitRepeated(setting[flag])).map((text) => [
-        `${flag} ${text.split("=")[0]}`,
-        text.replace(/^[^=]*=/, ""),
-      ]),
-    ),
-  ),
-});
-
-/** The inverse of `splitSettings`. */
-export function joinSettings(split: Setting): Setting {
-  const joined: { [flag: string]: string } = {};
-  for (const [field, value] of Object.entries(split)) {
-    const [flag = "", name] = field.split(" ");
-    joined[flag] = name === undefined ? value : `${joined[flag] ?? ""} ${name}=${value}`.trimStart();
-  }
-  return joined;
-}
-
 /** Every combination of values; the first flag varies slowest. Without axes: one empty setting. */
 export function combineSettings(axes: readonly SweepAxis[]): readonly Setting[] {
   return axes.reduce<readonly Setting[]>(
@@ -139,22 +157,14 @@ export function combineSettings(axes: readonly SweepAxis[]): readonly Setting[] 
 /** `read-quorum 1, write-quorum 2`; "as given" for an empty setting. */
 export const formatSetting = (setting: Setting): string =>
   Object.entries(setting)
-    .map(([flag, value]) => `${toKebabCase(flag)} ${value}`)
+    .map(([flag, value]) => (flag.startsWith(SET) ? `${flag}=${value}` : `${toKebabCase(flag)} ${value}`))
     .join(", ") || "as given";
 
 /** The usual symbols for quorums and replicas. */
-const SYMBOLS: { readonly [flag: string]: string } = { readQuorum: "R", writeQuorum: "W", replicas: "N" };
+const SYMBOLS: { readonly [flag: string]: string } = { readQuorum: "R", writeQuorum: "W", "set replicas": "N" };
 
 /** Flags whose values say what they are. */
-const SELF_EXPLANATORY: readonly string[] = [
-  "mode",
-  "consistencyLevel",
-  "set",
-  "db",
-  "dbImage",
-  "workload",
-  "isolation",
-];
+const SELF_EXPLANATORY: readonly string[] = ["mode", "set consistency-level", "db", "dbImage", "workload", "isolation"];
 
 /** `R=1 W=2 partition`: the read quorum comes first, as in R + W > N, and the faults last. */
 export const formatSettingShort = (setting: Setting): string =>
@@ -163,7 +173,7 @@ export const formatSettingShort = (setting: Setting): string =>
     .map(([flag, value]) => {
       if (flag === "nemesis") return value === "none" ? "no faults" : value.replaceAll(",", "+");
       if (SELF_EXPLANATORY.includes(flag)) return value;
-      const name = SYMBOLS[flag] ?? (flag.startsWith("set ") ? flag.slice(4) : toKebabCase(flag));
+      const name = SYMBOLS[flag] ?? (flag.startsWith(SET) ? flag.slice(SET.length) : toKebabCase(flag));
       return `${name}=${value}`;
     })
     .join(" ") || "this setting";

@@ -4,16 +4,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { RunVerdict } from "../../checker/judge.js";
-import type { TestConfig } from "../config/flags.js";
-import { SILENT_OBSERVER } from "../run/observer.js";
-import { findUnsupportedFaults } from "../spec/fault-schedule.js";
-import { run, type RunOptions } from "../run/run.js";
-import { refutesAny, reproduceInRuns, reproduceInSimulation } from "./reproduce.js";
-import type { PlannedTest } from "./fewer-nodes.js";
-import { shrinkTest, type ShrunkTest, type CandidateResult } from "./shrink.js";
-import type { TestCode } from "../run/database.js";
-import { hasCustomParts } from "../spec/test.js";
-import type { SuiteTestReference } from "../config/config.js";
+import { listFaultNames } from "../config/fault-schedule.js";
+import { type PlannedTest, restoreTest } from "../config/plan.js";
+import { type RunTestOptions, runTest } from "../config/run-test.js";
+import type { SuiteTestReference } from "../core/test-spec.js";
+import { shrinkTest, type ShrunkTest, type CandidateResult, type ReproduceViolation } from "./shrink.js";
 
 /** Runs per candidate, unless the user says otherwise. */
 export const TRIES = { simulated: 10, real: 3 } as const;
@@ -23,7 +18,6 @@ export interface InvalidRun {
   readonly plannedTest: PlannedTest;
   /** Claims that the run violated. */
   readonly violated: readonly string[];
-  readonly code: TestCode;
   /** Absent: the code does not come from a suite. */
   readonly suite?: SuiteTestReference;
 }
@@ -39,7 +33,7 @@ export interface ShrinkContext {
   /** No more candidates are tried; the smallest one so far is confirmed. */
   readonly stop: AbortSignal;
   /** How runs are executed and stored. Their signal ends everything. */
-  readonly run: Pick<RunOptions, "out" | "version" | "command" | "signal" | "onCluster">;
+  readonly run: Required<Pick<RunTestOptions, "out" | "command" | "signal" | "observer">>;
   readonly onCandidate: (result: CandidateResult) => void;
   /** No simulation failed, so real processes are tried. */
   readonly onFallback: () => void;
@@ -62,10 +56,11 @@ export const shrinkInvalidRun = async (context: ShrinkContext): Promise<ShrinkRe
 
 async function shrinkInSimulation(context: ShrinkContext): Promise<ShrinkResult | null> {
   const { invalidRun, tries, confirm, stop } = context;
-  const { test, schedule } = invalidRun.plannedTest;
-  if (test.protocol.mode === "external" || hasCustomParts(test)) return null;
-  const plannedTest: PlannedTest = { test: { ...test, simulated: true }, schedule };
-  if (findUnsupportedFaults(plannedTest.test, schedule.faults).length > 0 || !test.fsync) return null;
+  const { test, schedule, loaded } = invalidRun.plannedTest;
+  // Only a database that can be simulated with these settings and faults accepts this.
+  const simulation = restoreTest(loaded, { test: { ...test, simulated: true }, schedule });
+  if (!simulation.ok) return null;
+  const plannedTest = simulation.value;
   const attempts = tries ?? TRIES.simulated;
   const reproduce = reproduceInSimulation(invalidRun.violated, attempts, stop);
   const found = await shrinkTest({ plannedTest, reproduce, signal: stop, onCandidate: context.onCandidate });
@@ -85,10 +80,16 @@ async function shrinkInSimulation(context: ShrinkContext): Promise<ShrinkResult 
 
 async function shrinkInRuns(context: ShrinkContext): Promise<ShrinkResult | null> {
   const { invalidRun, tries, confirm, stop, onCandidate } = context;
-  const { simulated: _, ...test } = invalidRun.plannedTest.test;
-  const plannedTest: PlannedTest = { ...invalidRun.plannedTest, test };
+  const {
+    test: { simulated: _, ...test },
+    schedule,
+    loaded,
+  } = invalidRun.plannedTest;
+  const real = restoreTest(loaded, { test, schedule });
+  if (!real.ok) return null;
+  const plannedTest = real.value;
   const attempts = tries ?? TRIES.real;
-  const reproduce = reproduceInRuns(invalidRun.violated, attempts, stop, (one) => runAndDelete(context, one));
+  const reproduce = reproduceWith(invalidRun.violated, attempts, stop, (one) => runAndDelete(context, one));
   const found = await shrinkTest({ plannedTest, reproduce, signal: stop, isCostly: true, onCandidate });
   if (found === null) return null;
   let failures = 0;
@@ -115,18 +116,45 @@ async function runAndDelete(context: ShrinkContext, one: PlannedTest): Promise<R
   }
 }
 
-async function runOnce(context: ShrinkContext, { test, schedule }: PlannedTest, seed: number, out: string) {
-  const { code, suite } = context.invalidRun;
-  const kinds = [...new Set(schedule.faults.map(({ fault }) => fault.f))];
-  const own: TestConfig = { ...test, seed, nemesis: { ...test.nemesis, faults: kinds } };
-  return run({
-    ...context.run,
-    test: own,
-    schedule,
-    code,
-    ...(suite && { suite }),
-    out,
-    observer: SILENT_OBSERVER,
-    allowVacuous: true,
-  });
+function runOnce({ invalidRun: { suite }, run }: ShrinkContext, planned: PlannedTest, seed: number, out: string) {
+  const { test, schedule } = planned;
+  const own = { ...test, seed, nemesis: { ...test.nemesis, faults: listFaultNames(schedule.faults) } };
+  return runTest({ ...planned, test: own }, { ...run, suite, out });
 }
+
+/** The claims that a verdict refutes. A smaller test must refute one of them too. */
+export const refutedClaims = ({ verdicts, claims }: RunVerdict): readonly string[] =>
+  verdicts
+    .filter(({ checker, status }) => status === "invalid" && claims.includes(checker))
+    .map(({ checker }) => checker);
+
+export const refutesAny = (verdict: RunVerdict, claims: readonly string[]): boolean =>
+  verdict.verdicts.some(({ checker, status }) => status === "invalid" && claims.includes(checker));
+
+/** Tries the test's own seed first, then the following ones. */
+const reproduceWith =
+  (
+    claims: readonly string[],
+    attempts: number,
+    signal: AbortSignal,
+    judge: (planned: PlannedTest) => Promise<RunVerdict>,
+  ): ReproduceViolation =>
+  async (planned) => {
+    for (let i = 0; i < attempts && !signal.aborted; i++) {
+      const seed = (planned.test.seed + i) % 2 ** 32;
+      if (refutesAny(await judge({ ...planned, test: { ...planned.test, seed } }), claims)) return seed;
+    }
+    return null;
+  };
+
+export const reproduceInSimulation = (
+  claims: readonly string[],
+  attempts: number,
+  signal: AbortSignal,
+): ReproduceViolation =>
+  reproduceWith(
+    claims,
+    attempts,
+    signal,
+    async (planned) => (await runTest(planned, { out: null, informational: [] })).verdict,
+  );

@@ -8,8 +8,8 @@
  */
 
 import { asyncProperty, check } from "fast-check";
+import type { PlannedTest } from "../config/plan.js";
 import { type Candidate, candidates, isAtMost, applyCandidate, largestCandidate } from "./candidate.js";
-import type { PlannedTest } from "./fewer-nodes.js";
 
 /** Tries to reproduce the violation. Returns the seed of the run that did, or null. */
 export type ReproduceViolation = (plannedTest: PlannedTest) => Promise<number | null>;

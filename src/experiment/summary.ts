@@ -7,11 +7,10 @@ import { addTo } from "../../checker/base/lists.js";
 import { toKebabCase } from "../../checker/base/text.js";
 import type { Latency, LatencyValue, OperationKind } from "../../checker/run/performance-details.js";
 import { type Validity, worstValidity } from "../../checker/verdict.js";
-import type { Guarantees } from "../config/guarantees.js";
-import { NEMESIS_OPTIONS } from "../config/nemesis-flags.js";
+import type { Guarantees } from "../core/guarantees.js";
 import type { MeasuredRun } from "./figures.js";
 import { judgeProperties, type Property } from "./properties.js";
-import { formatSettingShort, type Setting, splitSettings } from "./settings.js";
+import { formatSettingShort, type Setting, isAboutFaults } from "./settings.js";
 import type { SweepPlan } from "./sweep-plan.js";
 
 /** Means over the runs. */
@@ -97,9 +96,9 @@ export function summarizeSweep(
   described: readonly Described[],
   runs: readonly MeasuredRun[],
 ): SweepSummary {
-  const all = plan.settings.map((setting) => splitSettings(setting, ["set"]));
+  const all = plan.settings;
   const varying = [...new Set(all.flatMap(Object.keys))].filter((key) => new Set(all.map((one) => one[key])).size > 1);
-  const keys = varying.filter((key) => !(key in NEMESIS_OPTIONS));
+  const keys = varying.filter((key) => !isAboutFaults(key));
   const select = (index: number, some: readonly string[]): Setting =>
     Object.fromEntries(some.map((key) => [key, all[index]?.[key] ?? ""]));
   const groups = [...groupBy(all.keys(), (index) => JSON.stringify(select(index, keys))).values()];
@@ -110,7 +109,7 @@ export function summarizeSweep(
     plan,
     groups.map((group) => ({ runs: runsOf(group), guarantees: group.map((index) => described[index]!.guarantees) })),
   );
-  const faultKeys = varying.filter((key) => key in NEMESIS_OPTIONS);
+  const faultKeys = varying.filter(isAboutFaults);
   const settings = groups.map((group, i): SettingSummary => {
     const [own, setting] = [runsOf(group), select(group[0]!, keys)];
     const { meanings = {} } = described[group[0]!]!.guarantees;

@@ -2,7 +2,6 @@
 
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { FEW_SAMPLES_NOTE, formatLatency } from "../../checker/run/performance-text.js";
-import { quoteArgument } from "../core/quote-argument.js";
 import { capitalize, formatList } from "../report/chart/format.js";
 import { type Content, html, type Html } from "../report/chart/html.js";
 import { renderChart } from "../report/chart/svg-chart.js";
@@ -10,10 +9,10 @@ import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
 import { NONE, renderExperimentPage, renderExperimentTable, renderSection } from "./page.js";
 import type { Property } from "./properties.js";
 import type { SweepReport } from "./recommendation.js";
-import { toArguments } from "./settings.js";
+import { formatArguments } from "./settings.js";
 import type { KindSummary, SettingSummary } from "./summary.js";
 import { listSweepCharts } from "./sweep-charts.js";
-import { isClosedLoop, runArguments, type SweepPlan } from "./sweep-plan.js";
+import { isClosedLoop, type SweepPlan, formatTaskCommand } from "./sweep-plan.js";
 import { formatAvailability, formatPercentiles, formatThroughput } from "./sweep-text.js";
 
 /** Two charts fit side by side on a wide page, and one on a phone. */
@@ -38,7 +37,7 @@ export async function renderSweep(report: SweepReport): Promise<string> {
       formatCount(settings.length, "setting"),
       finished < planned ? `${formatNumber(finished)} of ${formatCount(planned, "run")}` : formatCount(planned, "run"),
       faults.length === 0 ? "no faults" : `faults: ${formatList(faults)}`,
-      html`<code>${toArguments(plan.fixed).join(" ")}</code>`,
+      html`<code>${formatArguments(plan.fixed)}</code>`,
     ],
     sections: [
       ...(charts.length === 0
@@ -119,7 +118,7 @@ function renderProperty({ state, text, detail, amount, example }: Property, plan
   const label = html`<span class="verdict invalid">${renderVerdictIcon("invalid")} violated</span>`;
   const facts = renderNote(amount === null || detail === "" ? text : `${text}: ${detail}`);
   if (example.dir !== null) return html`<a href="runs/${example.dir}/report.html">${label}</a>${facts}`;
-  const command = ["npx kvtest run", ...runArguments(plan, example).map(quoteArgument)].join(" ");
+  const command = formatTaskCommand(plan, example);
   return html`<details><summary>${label}</summary><pre tabindex="0">${command}</pre></details>${facts}`;
 }
 

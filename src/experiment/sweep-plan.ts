@@ -8,9 +8,9 @@ import { join } from "node:path";
 import * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
-import { formatRunId, writeJson } from "../run/archive.js";
-import { parseRunFlags, type ReferenceTestConfig } from "../config/flags.js";
-import { type Setting, toArguments, toFlags } from "./settings.js";
+import { REFERENCE } from "../reference/database.js";
+import { formatRunId, writeJson } from "../run/create-run.js";
+import { type Setting, formatArguments } from "./settings.js";
 
 export const SWEEP_FILES = {
   plan: "plan.json",
@@ -56,7 +56,7 @@ export interface FinishedTask<Result = unknown> extends SweepTask {
   readonly error?: string;
 }
 
-const setting = z.record(z.string().regex(/^[A-Za-z]+$/), z.string());
+const setting = z.record(z.string().regex(/^(?:[A-Za-z]+|set [\w.-]+)$/), z.string());
 const plan = z.object({
   format: z.literal(1),
   id: z.string(),
@@ -87,7 +87,7 @@ export function createSweep(
   of: Omit<SweepPlan, "format" | "id" | "startedAt">,
 ): { dir: string; plan: SweepPlan } {
   const startedAt = new Date();
-  const first = formatRunId(startedAt, ["sweep", ...of.axes]);
+  const first = formatRunId(startedAt, ["sweep", ...of.axes.map((axis) => axis.replace(/^set /, ""))]);
   mkdirSync(out, { recursive: true });
   for (let n = 1; ; n++) {
     const id = n === 1 ? first : `${first}-${n}`;
@@ -135,22 +135,14 @@ export function readFinished<Result>(dir: string, result: z.ZodType<Result>): re
   return [...byTask.values()];
 }
 
-/** Arguments of `kvtest run` for one run of the plan. */
-export const runArguments = ({ fixed, settings, seed }: SweepPlan, { setting, repeat }: SweepTask): readonly string[] =>
-  toArguments({ ...fixed, ...settings[setting], seed: String((seed + repeat) % 2 ** 32) });
+export const findTaskSeed = ({ seed }: SweepPlan, { repeat }: SweepTask): number => (seed + repeat) % 2 ** 32;
+
+/** The command that repeats one run of the plan. */
+export const formatTaskCommand = (plan: SweepPlan, task: SweepTask): string =>
+  `npx kvtest run ${formatArguments({ db: REFERENCE, ...plan.fixed, ...plan.settings[task.setting], seed: String(findTaskSeed(plan, task)) })}`;
 
 /** Whether each client sends its next operation at once. Otherwise the throughput is only the rate that was asked for. */
 export const isClosedLoop = ({ fixed }: Pick<SweepPlan, "fixed">): boolean => fixed["rate"] === "max";
-
-/** @throws for flags that are invalid, which a plan that was read or created does not have */
-export function parseTaskSetting(
-  { fixed, settings, seed }: SweepPlan,
-  { setting, repeat }: SweepTask,
-): ReferenceTestConfig {
-  const parsed = parseRunFlags(toFlags({ ...fixed, ...settings[setting] }), (seed + repeat) % 2 ** 32);
-  if (parsed.ok) return parsed.value;
-  throw new Error(`invalid setting of a sweep: ${parsed.problems.join("; ")}`);
-}
 
 const taskId = ({ setting, repeat }: SweepTask): string => `${setting} ${repeat}`;
 

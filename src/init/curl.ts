@@ -3,10 +3,9 @@
 import { parseArgs } from "node:util";
 import { split } from "shlex";
 import { isObject, type Json, parseJson } from "../../checker/base/json.js";
-import { errorMessage } from "../../checker/base/text.js";
-import type { HttpRequest, HttpTemplate } from "../definition/http-template.js";
-import { invalidValue } from "../config/invalid-value.js";
+import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import { UsageError } from "../core/usage-error.js";
+import type { HttpRequest, HttpTemplate } from "../definition/http-template.js";
 
 /** The names under which APIs take a key and a value. */
 export const KEY_NAME = /^(?:x-)?(?:key|k|id|name)$/i;

@@ -1,13 +1,13 @@
 /** The part of a definition that follows from the user's answers, before the store has been started. */
 
 import { resolve } from "node:path";
+import { invalidValue } from "../../checker/base/text.js";
 import { parseConsistencyName } from "../../checker/consistency/models.js";
+import { listServices } from "../adapter/compose.js";
+import { NODES_MAX } from "../core/test-spec.js";
+import { UsageError } from "../core/usage-error.js";
 import type { DatabaseDefinition } from "../definition/database.js";
 import type { LaunchTemplate } from "../definition/nodes.js";
-import { listServices } from "../config/compose.js";
-import { NODES_MAX } from "../config/flags.js";
-import { invalidValue } from "../config/invalid-value.js";
-import { UsageError } from "../core/usage-error.js";
 import { splitWords } from "./curl.js";
 
 /** The options of `kvtest init` that it can also ask for. */

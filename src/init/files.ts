@@ -2,22 +2,24 @@
 
 import { stringify } from "yaml";
 import { isObject } from "../../checker/base/json.js";
+import { listWorkflowCommands } from "../cluster/packages.js";
+import type { KnownDatabase } from "../database/built-in.js";
 import type { DatabaseDefinition } from "../definition/database.js";
-import type { BuiltInDatabase } from "../database/built-in.js";
-import { listWorkflowCommands } from "../doctor/packages.js";
+import { listSettings } from "../doctor/describe-database.js";
 
 /** The suite for `--db`. Each test requires what the database promises. */
 export const formatBuiltInSuite = (
   name: string,
-  { settings }: BuiltInDatabase,
+  database: KnownDatabase,
 ): string => `# What ${name} must guarantee under faults. Run it with \`npx kvtest ci\`.
-run: { db: ${name}, time-limit: 20s } # options of \`kvtest run\` for all tests
+database: ${name}
+run: { time-limit: 20s } # options of \`kvtest run\` for all tests
 retries: 2 # after a missed limit, never after a proven violation
 
 # Without \`expect\`, a test requires what the documentation promises. To require more: expect: [linearizable, p99 < 500ms]
 # Settings for \`run: { set: name=value }\`, the default first:
-${Object.entries(settings)
-  .map(([setting, { values, about }]) => `#   ${setting}=${values.join("|")}  ${about}\n`)
+${listSettings(database)
+  .map((line) => `#   ${line}\n`)
   .join("")}tests:
   - { name: no faults }
   - { name: partitions, run: { nemesis: partition } }

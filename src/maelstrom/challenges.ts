@@ -1,6 +1,6 @@
 /** The performance targets of the Gossip Glomers challenges 3d and 3e. */
 
-import type { MaelstromTest } from "./options.js";
+import type { TestSpec } from "../core/test-spec.js";
 
 export interface Measurements {
   /** Messages between nodes and services per client operation, during the main phase. */
@@ -22,8 +22,13 @@ const TARGETS: readonly ChallengeTarget[] = [
 ];
 
 /** The targets that apply to a test. Both challenges use the same command. */
-export const findTargets = ({ workload, nodes, latency, faults }: MaelstromTest): readonly ChallengeTarget[] =>
-  workload === "broadcast" && nodes.length === 25 && latency.meanMs === 100 && faults.length === 0 ? TARGETS : [];
+export const findTargets = ({ workload, nodes, database, nemesis }: TestSpec): readonly ChallengeTarget[] =>
+  workload.name === "broadcast" &&
+  nodes.length === 25 &&
+  database.settings["latency"] === "100" &&
+  nemesis.faults.length === 0
+    ? TARGETS
+    : [];
 
 /** Describes the values that miss the target. Empty: the target is met. */
 export const describeMissed = (

@@ -2,37 +2,24 @@
 
 import { accessSync, closeSync, constants, mkdirSync, openSync, readSync } from "node:fs";
 import { join, resolve } from "node:path";
+import type { NodeExit as RecordedExit } from "../../checker/run/run-record.js";
 import type { FaultKind, FaultSupport, System, UndoJournal } from "../../nemesis/index.js";
 import { REAL_TIME } from "../../nemesis/time.js";
-import type { LaunchCommand } from "../definition/database.js";
+import { poll } from "../../nemesis/timeout.js";
 import { describeProcessSupport } from "../cluster/fault-support.js";
 import { Guardian } from "../cluster/guardian.js";
+import type { LaunchCommand } from "../cluster/launch.js";
 import type { HardwareFaults, NodeHardware } from "../cluster/node-hardware.js";
+import { describeStatus, readLogEnd } from "../cluster/node.js";
+import type { TestCluster } from "../core/test-cluster.js";
 import { MaelstromClient, type MaelstromClientOptions, type MalformedReply } from "./client.js";
-import { type Body, type Message, parseLine } from "./message.js";
 import { MaelstromMessageLog } from "./message-log.js";
+import { type Body, type Message, parseLine } from "./message.js";
 import { CLIENT_NAME, type Latency, SimulatedNetwork } from "./network.js";
-import {
-  acceptedWithWarning,
-  invalidLine,
-  malformedReply,
-  NodeFailure,
-  type NodeProblem,
-  endlessLine,
-  overloaded,
-  requestFailed,
-  startFailed,
-  tooManyMessages,
-  undeliverableMessage,
-  unexpectedExit,
-} from "./node-problem.js";
+import { acceptedWithWarning, invalidLine, malformedReply, NodeFailure, type NodeProblem, endlessLine, overloaded, requestFailed, startFailed, tooManyMessages, undeliverableMessage, unexpectedExit } from "./node-problem.js";
 import { type NodeExit, NodeProcess, LINE_BYTES_MAX, PENDING_BYTES_MAX } from "./node-process.js";
 import { replyShape, type ReplyShape } from "./reply.js";
 import { createServices, replyTo } from "./services.js";
-import type { NodeExit as RecordedExit } from "../../checker/run/run-record.js";
-import { poll } from "../../nemesis/timeout.js";
-import type { TestCluster } from "../core/test-cluster.js";
-import { describeStatus, readLogEnd } from "../cluster/node.js";
 
 export interface MaelstromClusterOptions {
   readonly nodes: readonly string[];

@@ -25,8 +25,7 @@ const READ_OK = replyShape("read_ok", { value: SUM });
 
 /** Half additions of `min` .. 4, half reads. */
 const createCounter = (min: number): MaelstromWorkload => ({
-  config: () => ({ name: "eventual-counter" }),
-  claim: "eventual-counter",
+  check: () => ({ name: "eventual-counter" }),
   main: ({ seed }) =>
     generateOps(seed, (_, random) =>
       random("f") < 0.5 ? { f: "add", key: null, value: min + uniformIndex(random("delta"), 5 - min) } : READ,

@@ -8,8 +8,7 @@ import type { MaelstromWorkload } from "./workload.js";
 const ECHO_OK = replyShape("echo_ok", { echo: anyValue('"Please echo 17"') });
 
 export const echo: MaelstromWorkload = {
-  config: () => ({ name: "echo" }),
-  claim: "echo",
+  check: () => ({ name: "echo" }),
   main: ({ seed }) =>
     generateOps(seed, (_, random) => ({
       f: "echo",

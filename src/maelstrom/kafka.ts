@@ -6,7 +6,7 @@ import type { Generator } from "../workload/generator.js";
 import { uniformIndex } from "../../checker/base/random.js";
 import { type ExecuteOperation, RequestError, type SendRequest } from "./client.js";
 import { INTEGER, mapOf, replyShape } from "./reply.js";
-import type { MaelstromWorkload, WorkloadParameters } from "./workload.js";
+import type { MaelstromWorkload, MaelstromParameters } from "./workload.js";
 import { type JsonObject } from "../../checker/base/json.js";
 
 const DEFAULT_KEY_COUNT = 8;
@@ -22,7 +22,7 @@ interface KeyPool {
 }
 
 /** Half sends, half polls. The messages of a log are 1, 2, 3, ...; a full log is replaced by a fresh one. */
-const kafkaOps = ({ seed, keyCount, maxWritesPerKey }: WorkloadParameters): Generator => {
+const kafkaOps = ({ seed, keyCount, maxWritesPerKey }: MaelstromParameters): Generator => {
   const count = keyCount ?? DEFAULT_KEY_COUNT;
   return generateStatefulOps<KeyPool>({
     seed,
@@ -142,8 +142,7 @@ const countMessages = (replayed: Json): number =>
   );
 
 export const kafka: MaelstromWorkload = {
-  config: () => ({ name: "kafka" }),
-  claim: "kafka",
+  check: () => ({ name: "kafka" }),
   main: kafkaOps,
   final: {
     kind: "until-converged",

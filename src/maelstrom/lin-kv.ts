@@ -1,28 +1,21 @@
 /** The workload `lin-kv`: a linearizable key-value store with read, write and cas. */
 
 import { finalReads } from "../workload/final-reads.js";
-import type { RegisterWorkload } from "../workload/register.js";
-import { createWorkload } from "../workload/workload.js";
+import { workloads } from "../workload/presets.js";
 import { RequestError } from "./client.js";
 import { toWireKey } from "./keys.js";
 import { anyValue, replyShape } from "./reply.js";
-import type { MaelstromWorkload, WorkloadParameters } from "./workload.js";
+import type { MaelstromWorkload } from "./workload.js";
 
 const READ_OK = replyShape("read_ok", { value: anyValue("3") });
 
-/** By default, two clients of each node share a key. */
-const config = ({ nodes, concurrency, keyCount }: WorkloadParameters): RegisterWorkload => ({
-  name: "register",
-  keys: keyCount ?? Math.max(1, Math.floor(concurrency / (2 * nodes.length))),
-  values: 5,
-  skew: 0,
-  opsPerKey: 100,
-});
-
 export const linKv: MaelstromWorkload = {
-  config,
-  claim: "linearizable",
-  main: (parameters, recorded) => createWorkload(recorded, parameters).main,
+  check: () => ({ name: "register" }),
+  main({ seed, nodes, concurrency, keyCount }) {
+    // By default, two clients of each node share a key.
+    const keys = keyCount ?? Math.max(1, Math.floor(concurrency / (2 * nodes.length)));
+    return workloads.register({ keys, opsPerKey: 100 }).generator!({ seed, concurrency });
+  },
   final: { kind: "once", reads: finalReads },
   createExecutor: () => async (op, request) => {
     const { f, value } = op;

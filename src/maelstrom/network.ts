@@ -8,14 +8,13 @@
  * conversation therefore gets the same delays, regardless of how the operating system schedules the nodes.
  */
 
-import { CLIENTS } from "../../nemesis/system.js";
-import type { LinkCounters, LinkDelay, PacketEffects } from "../../nemesis/system.js";
+import { addTo } from "../../checker/base/lists.js";
+import { draw } from "../../checker/base/random.js";
 import type { Network } from "../../nemesis/index.js";
 import { sampleDelayMs } from "../../nemesis/network/latency.js";
-import { draw } from "../../checker/base/random.js";
-import type { Message } from "./message.js";
+import { CLIENTS, type LinkCounters, type LinkDelay, type PacketEffects } from "../../nemesis/system.js";
 import type { MaelstromMessageLog } from "./message-log.js";
-import { addTo } from "../../checker/base/lists.js";
+import type { Message } from "./message.js";
 
 export const LATENCY_DISTRIBUTIONS = ["constant", "uniform", "exponential"] as const;
 

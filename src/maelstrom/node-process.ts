@@ -1,16 +1,16 @@
 /** The process of one node. It reads messages from standard input and writes messages to standard output. */
 
 import type { ChildProcess } from "node:child_process";
+import { appendFileSync, closeSync, openSync } from "node:fs";
 import { finished } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { appendFileSync, closeSync, openSync } from "node:fs";
-import { killProcesses } from "../../nemesis/host/signal.js";
 import type { NodeProcesses } from "../../nemesis/host/node-processes.js";
-import type { UndoJournal } from "../../nemesis/index.js";
 import { createProcessTarget, type ProcessTarget } from "../../nemesis/host/process-group.js";
 import { explainNoSandbox, startProgram } from "../../nemesis/host/sandbox.js";
-import type { LaunchCommand } from "../definition/database.js";
+import { killProcesses } from "../../nemesis/host/signal.js";
+import type { UndoJournal } from "../../nemesis/index.js";
 import type { Guardian } from "../cluster/guardian.js";
+import type { LaunchCommand } from "../cluster/launch.js";
 import { readEnd } from "../run/node-logs.js";
 import type { Message } from "./message.js";
 

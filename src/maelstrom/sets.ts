@@ -28,8 +28,7 @@ const final: FinalPhase = {
 const BROADCAST_READ_OK = replyShape("read_ok", { messages: LIST });
 
 export const broadcast: MaelstromWorkload = {
-  config: () => ({ name: "eventual-set" }),
-  claim: "eventual-set",
+  check: () => ({ name: "eventual-set" }),
   main: ({ seed }) => setOps(seed, "broadcast"),
   final,
   createExecutor:
@@ -49,8 +48,7 @@ export const broadcast: MaelstromWorkload = {
 const SET_READ_OK = replyShape("read_ok", { value: LIST });
 
 export const gSet: MaelstromWorkload = {
-  config: () => ({ name: "eventual-set" }),
-  claim: "eventual-set",
+  check: () => ({ name: "eventual-set" }),
   main: ({ seed }) => setOps(seed, "add"),
   final,
   createExecutor:

@@ -1,34 +1,26 @@
 /** The workloads `txn-list-append` and `txn-rw-register`: transactions over lists or registers. */
 
 import type { Json } from "../../checker/history/event.js";
-import type { CycleWorkload } from "../workload/cycles.js";
 import { finalTxnReads } from "../workload/micro-ops.js";
-import { createWorkload } from "../workload/workload.js";
+import { workloads } from "../workload/presets.js";
 import { toWireKey } from "./keys.js";
 import { type Field, replyShape } from "./reply.js";
-import type { MaelstromWorkload, WorkloadParameters } from "./workload.js";
+import type { MaelstromWorkload } from "./workload.js";
 
 type MicroOp = readonly [f: string, key: string, value: Json];
-
-const DEFAULT_KEY_COUNT = 10;
 
 /** Some languages return 0 for a key that is missing in a map. Written values start at 1, so it cannot be a real one. */
 const ZERO_VALUE = 0;
 
-const createTxnWorkload = (name: CycleWorkload["name"], isReadResult: (value: Json) => boolean): MaelstromWorkload => {
-  const config = (parameters: WorkloadParameters): CycleWorkload => ({
-    name,
-    keyCount: parameters.keyCount ?? DEFAULT_KEY_COUNT,
-    keyDist: "exponential",
-    minTxnLength: 1,
-    maxTxnLength: parameters.maxTxnLength,
-    maxWritesPerKey: parameters.maxWritesPerKey,
-    consistency: parameters.consistencyModels,
-  });
+const createTxnWorkload = (
+  name: "list-append" | "rw-register",
+  isReadResult: (value: Json) => boolean,
+): MaelstromWorkload => {
+  const preset = name === "list-append" ? workloads.listAppend : workloads.rwRegister;
   return {
-    config,
-    claim: "isolation",
-    main: (parameters, recorded) => createWorkload(recorded, parameters).main,
+    check: ({ consistencyModels }) => ({ name, consistency: consistencyModels }),
+    main: ({ keyCount, maxTxnLength, maxWritesPerKey, ...parameters }) =>
+      preset({ keyCount, maxTxnLength, maxWritesPerKey }).generator!(parameters),
     final: { kind: "once", reads: finalTxnReads },
     createExecutor:
       () =>

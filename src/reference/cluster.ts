@@ -1,20 +1,20 @@
 /** Runs the reference store as the nodes of a cluster. */
 
 import { resolve } from "node:path";
-import type { Address } from "../core/endpoint.js";
-import { type Dial, ReplicaConnection } from "./connection.js";
-import type { NodeConfig, ProtocolConfig } from "../replica/protocol/wire.js";
-import { createReferenceFaults } from "../cluster/reference-hardware.js";
-import { leadershipOf, supportsPromotion, supportsMembershipChange } from "../config/modes.js";
-import { findFreePorts } from "../cluster/free-ports.js";
-import { createPlainHardware } from "../cluster/node-hardware.js";
-import type { Host } from "../cluster/local-host.js";
-import type { NodeProgram } from "../cluster/node-program.js";
-import { latestLeader, leaderTerm } from "./leadership.js";
-import { createAdminActions } from "./admin.js";
-import { createAdminClient } from "./admin-client.js";
 import { Cluster, type ClusterOptions, listHosts } from "../cluster/cluster.js";
+import { findFreePorts } from "../cluster/free-ports.js";
+import type { Host } from "../cluster/local-host.js";
 import { OWN_PORT_BASE } from "../cluster/network.js";
+import { createPlainHardware } from "../cluster/node-hardware.js";
+import type { NodeProgram } from "../cluster/node-program.js";
+import { createReferenceFaults } from "../cluster/reference-hardware.js";
+import type { Address } from "../core/endpoint.js";
+import type { NodeConfig, ProtocolConfig } from "../replica/protocol/wire.js";
+import { createAdminClient } from "./admin-client.js";
+import { createAdminActions } from "./admin.js";
+import { type Dial, ReplicaConnection } from "./connection.js";
+import { latestLeader, leaderTerm } from "./leadership.js";
+import { modeOf } from "./modes/modes.js";
 
 interface ReferenceOptions {
   /** The run directory. The hardware faults of each node are written to its subdirectory `hardware/`. */
@@ -52,7 +52,7 @@ export async function startReferenceCluster(options: ClusterOptions & ReferenceO
 
 function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
   const { hosts, protocol, fsync, seed, bug, portBase, nodes } = options;
-  const leadership = leadershipOf(protocol);
+  const leadership = modeOf(protocol).leadership(protocol);
   const startCounts = new Map<string, number>();
   let httpPorts: readonly number[] = [];
   return {
@@ -108,8 +108,8 @@ function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
           : () => Promise.resolve(leadership.always),
     administer: (listNodes) =>
       createAdminActions(createAdminClient(listNodes), {
-        members: supportsMembershipChange(protocol, nodes.length),
-        leader: supportsPromotion(protocol),
+        members: modeOf(protocol).supportsMembershipChange?.(protocol, nodes.length) === true,
+        leader: modeOf(protocol).supportsPromotion?.(protocol) === true,
       }),
   };
 }

@@ -8,16 +8,16 @@
 
 import { setImmediate as turn } from "node:timers/promises";
 import { CLIENTS, type System, type Time } from "../../nemesis/index.js";
-import type { LinkName } from "../../nemesis/system.js";
 import { sampleDelayMs } from "../../nemesis/network/latency.js";
-import type { RequestResult, Channel, Dial } from "./connection.js";
-import { type DatacenterConfig, distanceBetween } from "../config/datacenters.js";
-import { leadershipOf, supportsPromotion, supportsMembershipChange } from "../config/modes.js";
+import type { LinkName } from "../../nemesis/system.js";
+import { type DatacenterConfig, distanceBetween } from "../core/datacenters.js";
 import type { TestCluster } from "../core/test-cluster.js";
-import { type BugName, findPlantedBug } from "../replica/protocol/planted-bugs.js";
 import { createCore } from "../replica/create-core.js";
+import { type BugName, findPlantedBug } from "../replica/protocol/planted-bugs.js";
 import { Simulation, type SimulationOptions } from "../replica/protocol/simulate.js";
 import type { ProtocolConfig, Request } from "../replica/protocol/wire.js";
+import type { RequestResult, Channel, Dial } from "./connection.js";
+import { modeOf } from "./modes/modes.js";
 import { createSimulatedSystem } from "./simulated-system.js";
 
 export interface SimulatedClusterOptions {
@@ -78,8 +78,11 @@ export class SimulatedCluster implements TestCluster {
     this.system = createSimulatedSystem({
       sim: this.simulation,
       nodes,
-      leadership: leadershipOf(protocol),
-      adminSupport: { members: supportsMembershipChange(protocol, nodes.length), leader: supportsPromotion(protocol) },
+      leadership: modeOf(protocol).leadership(protocol),
+      adminSupport: {
+        members: modeOf(protocol).supportsMembershipChange?.(protocol, nodes.length) === true,
+        leader: modeOf(protocol).supportsPromotion?.(protocol) === true,
+      },
       time: this.time,
       onDown: (node) => this.#resetAll(node),
     });

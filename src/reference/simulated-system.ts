@@ -1,14 +1,14 @@
 /** The faults that the nemesis can inject into a simulated cluster. */
 
-import type { LinkCounters } from "../../nemesis/system.js";
 import { BUILT_IN_KINDS } from "../../nemesis/fault.js";
 import type { FaultKind, FaultSupport, Network, System, Target, Time } from "../../nemesis/index.js";
 import { sampleDelayMs } from "../../nemesis/network/latency.js";
-import { latestLeader, leaderTerm } from "./leadership.js";
-import type { Leadership } from "../config/mode.js";
-import { type AdminClient, createAdminActions } from "./admin.js";
-import type { Reply } from "../replica/protocol/wire.js";
+import type { LinkCounters } from "../../nemesis/system.js";
 import type { Simulation } from "../replica/protocol/simulate.js";
+import type { Reply } from "../replica/protocol/wire.js";
+import { type AdminClient, createAdminActions } from "./admin.js";
+import { latestLeader, leaderTerm } from "./leadership.js";
+import type { Leadership } from "./modes/mode.js";
 
 export interface SimulatedSystemOptions {
   readonly sim: Simulation;

@@ -1,13 +1,13 @@
 /** Compares two runs: settings that differ, results of the checkers, and measurements with the better value marked. */
 
+import { toKebabCase } from "../../checker/base/text.js";
 import { type LatencyValue, OPERATION_KINDS } from "../../checker/run/performance-details.js";
 import { formatLatency } from "../../checker/run/performance-text.js";
 import type { Validity } from "../../checker/verdict.js";
-import type { RunConfig } from "../config/config.js";
+import type { RunConfig } from "../core/test-spec.js";
+import { formatNumber, formatDuration, formatPercent, formatRate, truncate } from "./chart/format.js";
 import { type CheckerDetails, readCheckerDetails } from "./findings.js";
 import type { RunVerdict } from "./report-input.js";
-import { formatNumber, formatDuration, formatPercent, formatRate, truncate } from "./chart/format.js";
-import { toKebabCase } from "../../checker/base/text.js";
 
 export interface ComparedRun {
   readonly name: string;
@@ -97,8 +97,19 @@ const IGNORED: ReadonlySet<string> = new Set([
   "command",
   "format",
   "suite",
-  "protocol.leader",
-  "protocol.sequencer",
+  "database.title",
+  "database.isBuiltIn",
+  "database.description",
+  "database.logs",
+  "database.messages",
+  "database.hasOwnClient",
+  "database.keyPrefix",
+  "database.weakSettings",
+  "database.readsLocally",
+  "database.onlyLeaderAnswers",
+  "workload.isBuiltIn",
+  "workload.description",
+  "workload.check.name",
 ]);
 
 /** Options whose name or unit differs from that in config.json. Others are the last part of the path in kebab case. */
@@ -106,29 +117,34 @@ const OPTIONS: { readonly [path: string]: readonly [option: string, unit?: "s"] 
   version: ["kvtest version"],
   simulated: ["--simulate"],
   claims: ["--expect"],
-  "workload.consistency": ["expected models"],
+  "workload.check.consistency": ["expected models"],
   timeLimitMs: ["--time-limit", "s"],
   "workload.name": ["--workload"],
   "nemesis.faults": ["--nemesis"],
   "nemesis.intervalMs": ["--nemesis-interval", "s"],
   "nemesis.timing": ["--schedule"],
-  "protocol.consistency": ["--set reads"],
-  "protocol.database": ["--db"],
-  "protocol.image": ["--db-image"],
-  "protocol.read": ["--set reads"],
+  "nemesis.partitions": ["--set partition.shapes"],
+  "database.name": ["--db"],
+  "database.version": ["version"],
+  "database.image": ["--db-image"],
 };
 
-/** What is not given with `--set`. */
-const DATABASE_FLAGS: ReadonlySet<string> = new Set([
-  "--db",
-  "--db-image",
-  "--mode",
-  "--write-quorum",
-  "--read-quorum",
-  "--read-from",
-  "--replication-delay",
-  "--isolation",
-]);
+/** Their fields are given with `--set`, and these words before them. */
+const SETTINGS: { readonly [path: string]: string } = {
+  "database.settings.": "",
+  "workload.options.": "workload.",
+  "nemesis.params.": "",
+};
+/** Settings that have flags of their own. */
+const FLAGS: readonly string[] = [
+  "mode",
+  "write-quorum",
+  "read-quorum",
+  "read-from",
+  "replication-delay",
+  "isolation",
+  "bug",
+];
 
 const compareSettings = (a: RunConfig | null, b: RunConfig | null): readonly ComparedSetting[] => {
   const [left, right] = [a, b].map((config) => new Map(config === null ? [] : listSettings(config, "")));
@@ -144,14 +160,14 @@ const listSettings = (node: object, prefix: string): readonly (readonly [option:
     if (IGNORED.has(path) || value === null) return [];
     if (typeof value === "object" && !Array.isArray(value)) return listSettings(value, `${path}.`);
     const [option = `--${toKebabCase(name.replace(/Ms$/, ""))}`, unit] = OPTIONS[path] ?? [];
-    const isSetting = path === "fsync" || (path.startsWith("protocol.") && !DATABASE_FLAGS.has(option));
+    const setting = prefix === "database.settings." ? name : toKebabCase(name);
     const given =
-      prefix === "protocol.settings." ? `--set ${name}` : isSetting ? option.replace(/^--(?!set )/, "--set ") : option;
+      Object.hasOwn(SETTINGS, prefix) && !FLAGS.includes(name) ? `--set ${SETTINGS[prefix]}${setting}` : option;
     return [[given, formatOption(path, value, unit)]];
   });
 
 function formatOption(path: string, value: unknown, unit: "s" | undefined): string {
-  if ((path === "nodes" || path === "protocol.voters") && Array.isArray(value)) return String(value.length);
+  if (path === "nodes" && Array.isArray(value)) return String(value.length);
   if (unit === "s" && typeof value === "number") return String(Number((value / 1000).toPrecision(3)));
   // Ranges of times are written with dots, lists of names with commas.
   if (Array.isArray(value)) return truncate(value.join(typeof value[0] === "number" ? ".." : ","), 120) || "none";

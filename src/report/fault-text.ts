@@ -1,11 +1,10 @@
 /** Describes faults as text: as planned, as recorded, and with the evidence that they took effect. */
 
-import type { Json, JsonObject } from "../../checker/base/json.js";
-import { isObject } from "../../checker/base/json.js";
+import { type Json, type JsonObject, isObject } from "../../checker/base/json.js";
+import { formatCount } from "../../checker/base/text.js";
 import { definitionOf, type Fault, FAULT_KINDS } from "../../nemesis/fault.js";
 import { JsonReader } from "../../nemesis/schedule/field.js";
 import { readFault } from "../../nemesis/schedule/validate-schedule.js";
-import { formatCount } from "../../checker/base/text.js";
 import { formatNumber, truncate, formatList, formatJson } from "./chart/format.js";
 
 /** A planned fault: `majority: n4 and n5 cut off from n1, n2 and n3, both ways`, `SIGSTOP the leader`. */

@@ -2,7 +2,7 @@
 
 import type { Json } from "../../checker/history/event.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
-import type { RecordedMessage } from "../config/message.js";
+import type { RecordedMessage } from "../core/message.js";
 import { formatJson, truncate } from "./chart/format.js";
 import type { MessageFormat, Proof } from "./messages.js";
 

@@ -3,11 +3,11 @@
  * messages is untrusted.
  */
 
+import { isObject, type JsonObject } from "../../checker/base/json.js";
 import type { Json } from "../../checker/history/event.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
-import type { RecordedMessage } from "../config/message.js";
+import type { RecordedMessage } from "../core/message.js";
 import { truncate, formatJson } from "./chart/format.js";
-import { isObject, type JsonObject } from "../../checker/base/json.js";
 
 /** Operations that together prove a violation. */
 export interface Proof {

@@ -1,24 +1,28 @@
 /** Builds the data of a report page from config, faults, history, verdict and messages. */
 
-import { implies, LEVELS as ISOLATION_LEVELS } from "../../checker/isolation/levels.js";
+import { formatCount } from "../../checker/base/text.js";
 import type { Operation } from "../../checker/history/operation.js";
+import { implies, LEVELS as ISOLATION_LEVELS } from "../../checker/isolation/levels.js";
+import { isEvidence } from "../../checker/judge.js";
+import { describeLostWrites } from "../../checker/run/lost-writes.js";
+import type { PerformanceDetails } from "../../checker/run/performance-details.js";
+import { describeAvailability } from "../../checker/run/performance-text.js";
+import { measurePerformance } from "../../checker/run/performance.js";
 import type { Verdict } from "../../checker/verdict.js";
 import type { FaultKind } from "../../nemesis/fault.js";
-import type { RunConfig } from "../config/config.js";
-import { capitalize, formatDuration, formatList, formatNumber, truncate } from "./chart/format.js";
-import { formatCount } from "../../checker/base/text.js";
-import { collectFaults, endOfHistory, type RecordedFault, tookEffect } from "./chart/spans.js";
-import { definitionOf } from "../workload/workload.js";
-import { describeNemesis, describeStore, describeWorkload, describeWorkloadName } from "./describe.js";
+import type { RecordedMessage } from "../core/message.js";
+import type { RunConfig } from "../core/test-spec.js";
 import { cutLinks, listNodes } from "./causes.js";
+import { capitalize, formatDuration, formatList, formatNumber, truncate } from "./chart/format.js";
+import { collectFaults, endOfHistory, type RecordedFault, tookEffect } from "./chart/spans.js";
+import { describeNemesis, describeStore, describeWorkload } from "./describe.js";
 import { describeRecordedFault } from "./fault-text.js";
 import { type CheckerDetails, readCheckerDetails } from "./findings.js";
-import { packOperations, type PackedOperations } from "./packed.js";
+import { compilePlots } from "./latency-plot.js";
 import { chooseMessageFormat } from "./message-format.js";
 import { listMessages, type MessageFormat } from "./messages.js";
-import type { RecordedMessage } from "../config/message.js";
+import { packOperations, type PackedOperations } from "./packed.js";
 import type { Check, FaultOnPage, MessageOnPage, Payload, StaleReads, Summary } from "./payload.js";
-import { compilePlots } from "./latency-plot.js";
 import type { ReportInput } from "./report-input.js";
 import {
   countFaults,
@@ -28,11 +32,6 @@ import {
   linkNames,
   proofOf,
 } from "./violations.js";
-import { isEvidence } from "../../checker/judge.js";
-import type { PerformanceDetails } from "../../checker/run/performance-details.js";
-import { describeAvailability } from "../../checker/run/performance-text.js";
-import { measurePerformance } from "../../checker/run/performance.js";
-import { describeLostWrites } from "../../checker/run/lost-writes.js";
 
 export interface PageContent {
   readonly payload: Payload;
@@ -96,9 +95,10 @@ const ORDER_CHECKERS: ReadonlySet<string> = new Set(["linearizable", "consistenc
 const COMMON_FAULTS = ["partition", "kill", "pause", "clock", "disk"] as const satisfies readonly FaultKind[];
 
 const describeName = (config: RunConfig): string => {
-  const { nodes, nemesis, seed, bug } = config;
+  const { nodes, nemesis, seed, database } = config;
+  const { bug } = database.settings;
   return [
-    describeWorkloadName(config),
+    config.workload.name,
     formatCount(nodes.length, "node"),
     nemesis.faults.length === 0
       ? "no faults"
@@ -200,6 +200,22 @@ const describeFaultOnPage = (fault: RecordedFault, context: FaultContext): Fault
 /* Checks */
 
 const CHECK_NAMES: { readonly [checker: string]: string } = {
+  bank: "Total of all accounts",
+  queue: "Order of the queue",
+  "total-queue": "Elements of the queue",
+  counter: "Value of the counter",
+  "pn-counter": "Value of the counter",
+  "eventual-counter": "Value of the counter",
+  set: "Elements of the set",
+  "set-full": "Elements of the set",
+  "eventual-set": "Elements of the set",
+  "long-fork": "Long fork",
+  "causal-reverse": "Causal order",
+  monotonic: "Monotonic values",
+  "unique-ids": "Unique ids",
+  watch: "Changes that subscribers receive",
+  lock: "Mutual exclusion",
+  log: "Messages of the logs",
   linearizable: "Linearizability",
   consistency: "Consistency models",
   fresh: "Stale reads",
@@ -220,7 +236,7 @@ const describeCheck = (
   const name =
     checker === "isolation" && model !== undefined
       ? capitalize(levelName(model))
-      : (CHECK_NAMES[checker] ?? definitionOf({ name: checker })?.property ?? capitalize(checker));
+      : (CHECK_NAMES[checker] ?? capitalize(checker));
   const agreed = details.converges?.timeToAgreeMs ?? null;
   const isUnmeasured = checker === "converges" && details.converges?.replicas.length === 0;
   const result =

@@ -2,9 +2,9 @@
 
 import type { ByKind, FaultImpact, TimeRange } from "../../checker/run/performance-details.js";
 import type { Validity } from "../../checker/verdict.js";
-import type { NodeLog } from "./report-input.js";
+import type { DatabaseInfo } from "../core/test-spec.js";
 import type { PackedOperations } from "./packed.js";
-import type { DatabaseInfo } from "../config/config.js";
+import type { NodeLog } from "./report-input.js";
 import type { Sentence } from "./sentence.js";
 import type { Trace } from "./trace.js";
 import type { IllustratedViolation } from "./violations.js";

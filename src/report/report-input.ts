@@ -2,8 +2,8 @@
 
 import type { History } from "../../checker/history/operation.js";
 import type { RunVerdict } from "../../checker/judge.js";
-import type { FaultSchedule, RunConfig } from "../config/config.js";
-import type { RecordedMessage } from "../config/message.js";
+import type { RecordedMessage } from "../core/message.js";
+import type { FaultSchedule, RunConfig } from "../core/test-spec.js";
 import type { Trace } from "./trace.js";
 import type { IllustratedViolation } from "./violations.js";
 

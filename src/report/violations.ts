@@ -5,14 +5,19 @@
  * and the recorded messages.
  */
 
+import { addTo } from "../../checker/base/lists.js";
+import { formatCount } from "../../checker/base/text.js";
 import { canonical } from "../../checker/history/canonical.js";
 import type { Json } from "../../checker/history/event.js";
 import { endOf, type Operation } from "../../checker/history/operation.js";
 import type { ExplainedAnomaly, ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
 import type { Counterexample, ShownOperation } from "../../checker/linearizability/details.js";
-import type { Verdict } from "../../checker/verdict.js";
-import type { RecordedMessage } from "../config/message.js";
 import { isRefused } from "../../checker/model/answer.js";
+import { describeStall } from "../../checker/run/convergence.js";
+import { readRunRecord } from "../../checker/run/run-record.js";
+import { describeExit, type SurvivalDetails } from "../../checker/run/survival.js";
+import type { Verdict } from "../../checker/verdict.js";
+import type { RecordedMessage } from "../core/message.js";
 import {
   cutLinks,
   describeFaultsAround,
@@ -27,18 +32,12 @@ import {
   type Recording,
 } from "./causes.js";
 import { capitalize, formatDuration, formatJson, formatKey, toShownOperation, truncate } from "./chart/format.js";
-import { formatCount } from "../../checker/base/text.js";
 import { collectFaults, endOfHistory, type RecordedFault } from "./chart/spans.js";
 import { type CheckerDetails, readCheckerDetails } from "./findings.js";
 import { findDelivery, type Proof } from "./messages.js";
 import type { ReportInput } from "./report-input.js";
 import type { Phrase, Sentence } from "./sentence.js";
 import { selectWitness } from "./witness.js";
-import { definitionOf } from "../workload/workload.js";
-import { addTo } from "../../checker/base/lists.js";
-import { describeStall } from "../../checker/run/convergence.js";
-import { readRunRecord } from "../../checker/run/run-record.js";
-import { describeExit, type SurvivalDetails } from "../../checker/run/survival.js";
 
 /** An operation of a client on a key. */
 interface Access {
@@ -728,6 +727,22 @@ const PATTERNS: { readonly [checker: string]: string } = {
   echo: "wrong reply",
   kafka: "wrong messages",
   protocol: "protocol violated",
+  bank: "wrong total",
+  queue: "queue out of order",
+  "total-queue": "wrong elements",
+  counter: "wrong count",
+  "pn-counter": "wrong count",
+  "eventual-counter": "wrong count",
+  set: "wrong elements",
+  "set-full": "wrong elements",
+  "eventual-set": "wrong elements",
+  "long-fork": "long fork",
+  "causal-reverse": "write visible before its cause",
+  monotonic: "value that went back",
+  "unique-ids": "duplicate id",
+  watch: "wrong changes",
+  lock: "two holders, or wrong tokens",
+  log: "wrong messages",
   available: "too many failures",
 };
 
@@ -743,7 +758,6 @@ const describeWitness = (verdict: Verdict<unknown>, context: Context): Illustrat
       checker,
       pattern:
         PATTERNS[checker] ??
-        definitionOf({ name: checker })?.violation ??
         (/[<>=]|^converges within /.test(checker)
           ? "limit missed"
           : checker.includes(" ")

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { RunVerdict } from "../../checker/judge.js";
-import type { RunConfig } from "../config/config.js";
+import type { RunConfig } from "../core/test-spec.js";
 import { RUN_FILES } from "./files.js";
 import { readConfig, readVerdict } from "./run-directory.js";
 

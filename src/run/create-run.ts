@@ -12,10 +12,11 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
+import type { RecordedMessage } from "../core/message.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import { hideSecrets } from "../core/secrets.js";
-import type { FaultSchedule, RunConfig } from "../config/config.js";
-import type { RecordedMessage } from "../config/message.js";
+import type { FaultSchedule, RunConfig } from "../core/test-spec.js";
 import { RUN_FILES } from "./files.js";
 
 /** The ID of a run: start time, settings and seed. IDs sort by time. */
@@ -27,13 +28,10 @@ export function formatRunId(startedAt: Date, parts: readonly string[]): string {
   return [stamp, ...parts].join("-");
 }
 
-/** The configuration of a run without a directory. The command that repeats the run may contain the directory's path. */
-export type NewRun = Omit<RunConfig, "id" | "command"> & { readonly command: string | ((dir: string) => string) };
-
 /** Creates `runs/<id>` with config.json and faults.json, and points `latest` to it. Appends -2, -3, ... to an ID in use. */
 export function createRun(
   out: string,
-  config: NewRun,
+  config: Omit<RunConfig, "id">,
   id: string,
   schedule: FaultSchedule,
 ): { dir: string; config: RunConfig } {
@@ -47,7 +45,9 @@ export function createRun(
       if (isExistsError(error)) continue;
       throw error;
     }
-    const command = typeof config.command === "string" ? config.command : config.command(dir);
+    const command = config.command.endsWith(" --like")
+      ? `${config.command} ${quoteArgument(relative(".", dir))}`
+      : config.command;
     const full: RunConfig = { ...config, command: hideSecrets(command), id: unique };
     try {
       writeJson(join(dir, RUN_FILES.config), full);

@@ -1,13 +1,13 @@
 /** The operations after the last fault, which show that the database still works and what it has kept. */
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
-import type { Generator } from "../workload/generator.js";
-import { pace } from "../workload/pacing.js";
-import { type InterpretOptions, interpret } from "./interpreter.js";
-import type { RunTracker } from "./run-tracker.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import type { TestCluster } from "../core/test-cluster.js";
-import type { Workload } from "../workload/definition.js";
+import type { Generator } from "../workload/generator.js";
+import { pace } from "../workload/pacing.js";
+import type { Workload } from "../workload/workload.js";
+import { type InterpretOptions, interpret } from "./interpreter.js";
+import type { RunTracker } from "./run-tracker.js";
 
 export interface FinalPhase extends Required<Omit<InterpretOptions, "generator">> {
   readonly tracker: RunTracker;

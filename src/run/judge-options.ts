@@ -1,10 +1,8 @@
 /** Derives the options of the checkers from the configuration of a run. */
 
 import type { Checker, JudgeOptions } from "../../checker/judge.js";
+import { type TestSpec, isRegister } from "../core/test-spec.js";
 import { createLimitChecker } from "./limits.js";
-import type { RunConfig, TestConfig } from "../config/config.js";
-import { isRegister } from "../workload/workload.js";
-import { toCheckableWorkload } from "../workload/workload.js";
 
 export interface CheckOptions {
   readonly allowVacuous: boolean;
@@ -17,30 +15,29 @@ export interface CheckOptions {
 }
 
 export function createJudgeOptions(
-  config: Pick<TestConfig, "workload" | "claims" | "limits" | "checkers" | "maelstrom" | "unpromised"> &
-    Partial<Pick<RunConfig, "database">>,
+  config: TestSpec,
   { allowVacuous, stepsMax, informational, checkers = [] }: CheckOptions,
 ): JudgeOptions {
   const { workload, claims, limits = [] } = config;
   return {
-    workload: workload.name === "custom" ? undefined : toCheckableWorkload(workload),
+    workload: workload.check ?? undefined,
     claims,
     checkers: [...listRecordedCheckers(config, checkers), ...limits.map(createLimitChecker)],
     isRun: true,
     unpromised: config.unpromised,
     allowVacuous,
-    availability: config.maelstrom?.availability ?? undefined,
+    availability: config.database.availability,
     ...requiredModels(config),
-    trustClient: config.database?.hasOwnClient ?? true,
+    trustClient: config.database.hasOwnClient,
     stepsMax,
-    // The built-in checkers know nothing about a custom workload. Limits are measured by checkers that nothing claims.
-    informational: workload.name === "custom" ? ["statistics"] : limits.length === 0 ? informational : undefined,
+    // The built-in checkers know nothing about the workload of a user. Limits are measured by checkers that nothing claims.
+    informational: workload.check === null ? ["statistics"] : limits.length === 0 ? informational : undefined,
   };
 }
 
 /** The checkers that the test names. One whose code is not there cannot pass. */
 export const listRecordedCheckers = (
-  { checkers = [] }: Pick<TestConfig, "checkers">,
+  { checkers = [] }: Pick<TestSpec, "checkers">,
   code: readonly Checker[] = [],
 ): readonly Checker[] =>
   checkers.map(
@@ -55,8 +52,10 @@ export const listRecordedCheckers = (
   );
 
 /** The models that the claim "consistency" requires of registers, as an option that is absent for linearizability. */
-export function requiredModels({ workload }: Pick<TestConfig, "workload">): {
+export function requiredModels({ workload }: Pick<TestSpec, "workload">): {
   readonly consistency?: readonly string[];
 } {
-  return isRegister(workload) && workload.consistency !== undefined ? { consistency: workload.consistency } : {};
+  return isRegister(workload) && workload.check?.consistency !== undefined
+    ? { consistency: workload.check.consistency }
+    : {};
 }

@@ -1,28 +1,27 @@
 /** Checks the recorded history of a run, and writes its verdict, report and messages to the run directory. */
 
 import { join } from "node:path";
+import { errorMessage } from "../../checker/base/text.js";
 import { checkLinearizable } from "../../checker/check-linearizable.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { Verdict } from "../../checker/verdict.js";
-import type { FaultSchedule, RunConfig } from "../config/config.js";
-import type { RecordedMessage } from "../config/message.js";
+import type { RecordedMessage } from "../core/message.js";
+import type { RunObserver } from "../core/observer.js";
+import { type FaultSchedule, type RunConfig, isRegister } from "../core/test-spec.js";
+import { describeSubject } from "../report/describe.js";
 import { chooseMessageFormat } from "../report/message-format.js";
 import { selectMessages } from "../report/messages.js";
 import type { NodeLog } from "../report/report-input.js";
 import { renderReport } from "../report/report.js";
 import { describeViolations, type IllustratedViolation, proofOf } from "../report/violations.js";
-import { isRegister } from "../workload/workload.js";
 import { writeFileAtomically, writeJson, writeMessages } from "./create-run.js";
 import { RUN_FILES } from "./files.js";
 import { hashFile } from "./fingerprint.js";
 import { readHistoryFile } from "./history-file.js";
 import { type CheckOptions, createJudgeOptions } from "./judge-options.js";
 import { readNodeLogs } from "./node-logs.js";
-import type { RunObserver } from "./observer.js";
 import type { StoredVerdict } from "./run-directory.js";
 import { type RecordedActivity, traceViolation } from "./trace.js";
-import { errorMessage } from "../../checker/base/text.js";
-import { describeSubject } from "../report/describe.js";
 
 export interface RecordedRun {
   readonly dir: string;

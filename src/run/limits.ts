@@ -2,14 +2,14 @@
 
 import type { History } from "../../checker/history/operation.js";
 import type { Checker, RunVerdict } from "../../checker/judge.js";
+import type { ConvergenceDetails } from "../../checker/run/convergence-details.js";
 import { OPERATION_KINDS, type OperationKind } from "../../checker/run/performance-details.js";
 import { measurePerformance, selectOperations } from "../../checker/run/performance.js";
 import { OUTAGE_MIN_MS } from "../../checker/run/samples.js";
-import { type Limit, METRICS, parseExpectation } from "../config/expectation.js";
-import { formatNumber, formatDuration, formatPercent, formatRate } from "../report/chart/format.js";
-import type { ConvergenceDetails } from "../../checker/run/convergence-details.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
 import { findDetails } from "../../checker/verdict.js";
+import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
+import { formatNumber, formatDuration, formatPercent, formatRate } from "../report/chart/format.js";
 
 interface LimitResult {
   /** null: the metric could not be measured. */

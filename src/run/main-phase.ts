@@ -1,15 +1,15 @@
 /** The main phase of a run: clients execute operations while the nemesis injects faults. */
 
-import { runSchedule } from "../../nemesis/run-schedule.js";
 import type { System, Time, UndoJournal } from "../../nemesis/index.js";
-import type { FaultSchedule, RunConfig } from "../config/config.js";
+import { runSchedule } from "../../nemesis/run-schedule.js";
+import type { RunObserver } from "../core/observer.js";
+import type { FaultSchedule, RunConfig } from "../core/test-spec.js";
 import { timeLimit } from "../workload/bounds.js";
 import type { Generator } from "../workload/generator.js";
+import { wrapStep } from "../workload/step.js";
 import type { HistoryWriter } from "./history-writer.js";
 import { type ClientThreads, interpret } from "./interpreter.js";
-import type { RunObserver } from "./observer.js";
 import { Pacer, type PacerOptions } from "./pacer.js";
-import { wrapStep } from "../workload/step.js";
 
 export interface MainPhaseContext {
   readonly config: Pick<RunConfig, "rate" | "timeLimitMs" | "operations" | "concurrency" | "seed">;

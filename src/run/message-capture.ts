@@ -8,7 +8,7 @@
 
 import type { Links } from "../../nemesis/index.js";
 import type { LinkMessage } from "../../nemesis/network/message-log.js";
-import type { RecordedMessage } from "../config/message.js";
+import type { RecordedMessage } from "../core/message.js";
 
 const BEFORE_MS = 2000;
 const AFTER_MS = 500;

@@ -3,10 +3,10 @@
 import { closeSync, lstatSync, readdirSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { hideSecrets } from "../core/secrets.js";
+import type { RunConfig } from "../core/test-spec.js";
+import type { NodeLog } from "../report/report-input.js";
 import { writeFileAtomically } from "./create-run.js";
 import { openRegularFile } from "./run-directory.js";
-import type { RunConfig } from "../config/config.js";
-import type { NodeLog } from "../report/report-input.js";
 
 const END_BYTES = 8192;
 const SEARCHED_BYTES = 64 * 2 ** 20;

@@ -1,41 +1,40 @@
 /** The phases of a run: clients under faults, recovery, and the evidence that the database still works and lost nothing. */
 
+import type { Generator } from "../workload/generator.js";
+import { uniformIndex } from "../../checker/base/random.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { Load, NodeExit } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
-import { poll, sleepUntil } from "../../nemesis/timeout.js";
 import type { UndoJournal } from "../../nemesis/index.js";
-import type { Client } from "../core/client.js";
-import type { TestCluster } from "../core/test-cluster.js";
+import { poll, sleepUntil } from "../../nemesis/timeout.js";
 import { NodeStartError } from "../cluster/node.js";
-import type { FaultSchedule, TestConfig } from "../config/config.js";
-import { datacenterOf, homeOfThread } from "../config/datacenters.js";
-import { findConvergenceLimit } from "../config/expectation.js";
-import type { Workload } from "../workload/definition.js";
+import type { Client } from "../core/client.js";
+import type { ClusterClients, RunnableTest } from "../core/database.js";
+import { datacenterOf, homeOfThread } from "../core/datacenters.js";
+import { findConvergenceLimit } from "../core/expectation.js";
+import type { RunObserver } from "../core/observer.js";
+import type { TestCluster } from "../core/test-cluster.js";
+import { type TestSpec, isRegister } from "../core/test-spec.js";
+import { generateOps } from "../workload/generate-ops.js";
 import { microOpMapping } from "../workload/micro-ops.js";
 import { replaceOps } from "../workload/replace.js";
-import { createWorkload, isRegister, methodsOf } from "../workload/workload.js";
+import { emptyGenerator } from "../workload/step.js";
+import type { TxnMapping } from "../workload/txn.js";
+import type { WorkloadParameters } from "../workload/workload.js";
 import { awaitReplicas } from "./await-replicas.js";
+import { addCustomFaults } from "./custom-faults.js";
 import { awaitService, type FinalPhase, readUntilConverged, runFinalReads } from "./final-phase.js";
 import type { HistoryWriter } from "./history-writer.js";
 import { ClientThreads } from "./interpreter.js";
 import { runMainPhase } from "./main-phase.js";
-import type { RunObserver } from "./observer.js";
-import type { ClusterClients, TestCode } from "./database.js";
-import { addCustomFaults } from "./custom-faults.js";
-import { createCustomWorkload } from "../workload/custom.js";
-import { emptyGenerator } from "../workload/step.js";
 import { RunTracker } from "./run-tracker.js";
 
-export interface RunContext {
-  readonly config: TestConfig;
-  readonly schedule: FaultSchedule;
+export interface RunContext extends RunnableTest {
   readonly cluster: TestCluster;
   readonly journal: UndoJournal;
   readonly clients: ClusterClients;
   /** Those before the run. */
   readonly exits?: readonly NodeExit[];
-  readonly code: TestCode;
   readonly history: HistoryWriter;
   readonly signal: AbortSignal;
   /** When aborted, the main phase ends early and the other phases follow. */
@@ -45,22 +44,18 @@ export interface RunContext {
 
 /** Runs all phases. The history contains their events afterwards. */
 export async function runPhases(context: RunContext): Promise<void> {
-  const { config, schedule, cluster, clients, code, history, observer } = context;
+  const { test: config, schedule, cluster, clients, workload, history, observer } = context;
   const { seed, concurrency, timeLimitMs } = config;
   const { homes } = clients;
   const signal = cluster.failed === undefined ? context.signal : AbortSignal.any([context.signal, cluster.failed]);
   const parameters = { seed, concurrency, homes: homes.length, timeLimitMs };
-  const workload =
-    code.workload === undefined
-      ? (code.database.createWorkload?.(config, parameters) ?? createWorkload(config.workload, parameters))
-      : createCustomWorkload(code.workload, parameters);
   const plan = {
     faults: schedule.faults.map(({ id }) => id),
     serving: clients.serving === "each" ? homes.slice(0, concurrency) : [],
     allowIdleFaults: cluster.allowsIdleFaults === true,
     ...(config.nemesis.allowIdleKinds && { allowIdleKinds: true }),
     seesExits: cluster.watchExits !== undefined,
-    ...(code.workload && { operations: code.workload.operations }),
+    ...(workload.operations && { operations: workload.operations }),
     load: describeLoad(config, homes),
   };
   const tracker = new RunTracker(workload, plan);
@@ -73,27 +68,27 @@ export async function runPhases(context: RunContext): Promise<void> {
   for (const exit of context.exits ?? []) recordExit(exit);
   const stopWatching = cluster.watchExits?.(recordExit);
   const threads = new ClientThreads(concurrency, (thread) =>
-    clients.open(homeOfThread(homes, thread), workload.mapping),
+    clients.open(homeOfThread(homes, thread), workload.mapping ?? null),
   );
   try {
     await connectClients(threads);
     observer.phase("run", `${config.timeLimitMs / 1000} s`);
-    const main = config.rate === 0 ? emptyGenerator : clients.hasCas ? workload.main : withoutCas(workload);
-    const system = addCustomFaults(cluster, code.faults ?? []);
+    const main = config.rate === 0 ? emptyGenerator : createMainGenerator(context, parameters);
+    const system = addCustomFaults(cluster, context.faults);
     const leaders = isLeaderWatched(context) ? watchLeader(cluster) : null;
-    const rest = await runMainPhase({ ...context, signal, cluster: { system, time: cluster.time } }, threads, {
+    const rest = await runMainPhase({ ...context, config, signal, cluster: { system, time: cluster.time } }, threads, {
       main,
       kindOf: ({ f, value }) => (effectsOf(f, value, plan.operations).writes ? "write" : "read"),
-      maySkip: code.workload === undefined,
+      maySkip: workload.check !== undefined,
     }).finally(() => leaders?.stop());
     if (!signal.aborted) {
       history.record("final", leaders && { leaderChanges: leaders.count() });
-      const timeoutMs = () => (tracker.hasCrash ? AFTER_CRASH_TIMEOUT_MS : chooseTimeout(config, tracker));
+      const timeoutMs = () => (tracker.hasCrash ? AFTER_CRASH_TIMEOUT_MS : chooseTimeout(context, tracker));
       const phase: FinalPhase = { threads, history, time: cluster.time, signal, tracker, timeoutMs };
       observer.phase("recover", "");
       observer.phase("final", await recover(cluster, phase));
       await awaitService(phase, rest);
-      await inspect(context, phase, workload);
+      await inspect(context, phase, parameters);
     }
     history.record("end", { interrupted: context.signal.aborted });
   } finally {
@@ -104,10 +99,8 @@ export async function runPhases(context: RunContext): Promise<void> {
 }
 
 /** Not if the leader is found by writing, which would add operations that the history does not have. */
-const isLeaderWatched = ({ schedule, cluster, code: { database } }: RunContext): boolean =>
-  schedule.faults.length > 0 &&
-  cluster.system.leader !== undefined &&
-  (database.programs === undefined || database.programs.definition.leader !== undefined);
+const isLeaderWatched = ({ schedule, cluster, database }: RunContext): boolean =>
+  schedule.faults.length > 0 && cluster.system.leader !== undefined && database.support.findsLeaderByWrites !== true;
 
 const LEADER_POLL_MS = 500;
 
@@ -126,7 +119,7 @@ function watchLeader({ system, time }: TestCluster): { readonly count: () => num
   return { count: () => changes, stop: () => stopped.abort() };
 }
 
-const describeLoad = ({ concurrency, timeLimitMs, rate, datacenters }: TestConfig, homes: readonly string[]): Load => ({
+const describeLoad = ({ concurrency, timeLimitMs, rate, datacenters }: TestSpec, homes: readonly string[]): Load => ({
   clients: concurrency,
   timeLimitMs,
   rate,
@@ -141,8 +134,11 @@ const AFTER_CRASH_TIMEOUT_MS = 1500;
 const TIMEOUT_MS = 8000;
 
 /** After a partition, TCP may wait as long again before it retransmits, and so do many databases. */
-function chooseTimeout({ protocol, timeoutMs, limits = [] }: TestConfig, { longestFaultMs }: RunTracker): number {
-  const delayMs = "replicationDelayMs" in protocol ? (protocol.replicationDelayMs?.[1] ?? 0) : 0;
+function chooseTimeout(
+  { test: { timeoutMs, limits = [] }, database }: RunContext,
+  { longestFaultMs }: RunTracker,
+): number {
+  const { delayMs = 0 } = database.support;
   return Math.max(TIMEOUT_MS + 2 * (longestFaultMs + delayMs), 2 * timeoutMs, findConvergenceLimit(limits) ?? 0);
 }
 
@@ -170,10 +166,11 @@ async function recover(cluster: TestCluster, { time, signal, tracker, timeoutMs 
 
 /** Waits for the replicas to agree, and runs the final reads. */
 async function inspect(
-  { config, cluster, clients }: RunContext,
+  { test: config, cluster, clients, workload }: RunContext,
   phase: FinalPhase,
-  { mapping, final, hasConverged }: Workload,
+  parameters: WorkloadParameters,
 ): Promise<void> {
+  const { mapping = null, final, hasConverged } = workload;
   const { threads, history, tracker, signal } = phase;
   const count = threads.processes.length;
   // A process number also names its thread, so the first one is a multiple of their count.
@@ -181,7 +178,7 @@ async function inspect(
     Math.ceil((Math.max(history.lastProcess, ...threads.processes) + 1) / count) * count;
   let finalReads: Promise<void> | null = null;
   const readAll = async (): Promise<void> => {
-    const reads = final([...tracker.keys]);
+    const reads = final?.([...tracker.keys], parameters) ?? emptyGenerator;
     if (hasConverged !== undefined) return readUntilConverged(phase, reads, hasConverged, cluster);
     const open = (thread: number) => followLeader(clients, thread, mapping);
     const readers = clients.serving === "leader" ? new ClientThreads(count, open, findUnusedProcess()) : threads;
@@ -195,10 +192,10 @@ async function inspect(
   const isClaimed = addsClaim || config.claims.includes("converges");
   const hasDump = clients.state === "dump";
   const isReadable =
-    config.workload.name === "custom"
+    workload.check === undefined
       ? hasDump && isClaimed
       : hasDump || (clients.state === "keys" && isRegister(config.workload));
-  if (!isReadable || methodsOf(config.workload) !== null) return readOnce();
+  if (!isReadable || workload.methods !== undefined) return readOnce();
   const nodes = hasDump ? config.nodes : isClaimed ? readable : homes;
   let probes = 0;
   const wait = (): ReturnType<typeof awaitReplicas> =>
@@ -231,19 +228,14 @@ async function answersRead(client: Client): Promise<boolean> {
 }
 
 /** Not part of the history, so `process` only identifies the session. */
-async function writeProbe(
-  client: Client,
-  key: string,
-  mapping: Workload["mapping"],
-  process: number,
-): Promise<boolean> {
+async function writeProbe(client: Client, key: string, mapping: TxnMapping | null, process: number): Promise<boolean> {
   const op = mapping === null ? { f: "write", key, value: 1 } : { f: "txn", key: null, value: [["w", key, 1]] };
   const { type } = await client.invoke({ ...op, process, time: 0 }).finally(() => client.close());
   return type === "ok";
 }
 
 /** A client that tries the next node after a failure. */
-function followLeader({ homes, open }: ClusterClients, thread: number, mapping: Workload["mapping"]): Client {
+function followLeader({ homes, open }: ClusterClients, thread: number, mapping: TxnMapping | null): Client {
   let at = thread;
   let client = open(homeOfThread(homes, at), mapping);
   return {
@@ -268,10 +260,14 @@ async function connectClients(threads: ClientThreads): Promise<void> {
   if (errors.length === results.length) throw new NodeStartError(`no client can connect: ${errors[0]}`);
 }
 
-/** Replaces cas by a write of the new value. */
-const withoutCas = ({ main, mapping }: Workload): Workload["main"] =>
-  mapping !== null
-    ? main
-    : replaceOps(main, ({ f, value }) =>
-        f === "cas" && Array.isArray(value) ? { f: "write", value: value[1] } : null,
-      );
+function createMainGenerator({ workload, database }: RunContext, parameters: WorkloadParameters): Generator {
+  const names = Object.keys(workload.operations ?? {});
+  const main =
+    workload.generator?.(parameters) ??
+    generateOps(parameters.seed, (_, random) => ({ f: names[uniformIndex(random("f"), names.length)]! }));
+  // A workload that was created without knowing the database may have cas, which then becomes a write of the new value.
+  if (database.support.operations.includes("cas") || !isRegister(workload)) return main;
+  return replaceOps(main, ({ f, value }) =>
+    f === "cas" && Array.isArray(value) ? { f: "write", value: value[1] } : null,
+  );
+}

@@ -7,17 +7,16 @@ import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs
 import { join } from "node:path";
 import * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
+import { errorMessage } from "../../checker/base/text.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import { validateSchedule } from "../../nemesis/index.js";
-import type { FaultSchedule, RunConfig } from "../config/config.js";
-import { parseConfigFile } from "../config/file.js";
-import type { ParseResult } from "../config/flags.js";
-import type { RecordedMessage } from "../config/message.js";
+import type { RecordedMessage } from "../core/message.js";
+import type { FaultSchedule, RunConfig, ParseResult } from "../core/test-spec.js";
+import type { Subject } from "../report/describe.js";
 import type { Trace } from "../report/trace.js";
 import type { Violation } from "../report/violations.js";
+import { parseConfigFile } from "./config-file.js";
 import { RUN_FILES } from "./files.js";
-import { errorMessage } from "../../checker/base/text.js";
-import type { Subject } from "../report/describe.js";
 
 /** Sizes that no run reaches. */
 const BYTES_MAX = {

@@ -3,9 +3,9 @@
 import { canonical } from "../../checker/history/canonical.js";
 import { type HistoryEvent, isOpEvent, type Json, type OpEvent } from "../../checker/history/event.js";
 import { Service } from "../../checker/run/completion.js";
-import { effectsOf } from "../../checker/run/vacuity.js";
 import type { RunPlan } from "../../checker/run/run-record.js";
-import type { Workload } from "../workload/definition.js";
+import { effectsOf } from "../../checker/run/vacuity.js";
+import type { Workload } from "../workload/workload.js";
 
 /** The writes of one register that may be its last. */
 interface LatestWrites {
@@ -38,7 +38,10 @@ export class RunTracker {
   /** The open operation of each process. */
   readonly #open = new Map<number, { readonly invocation: OpEvent; readonly write: { end: number } | null }>();
 
-  constructor({ keysOf, hasConverged }: Workload, { serving, operations }: RunPlan) {
+  constructor(
+    { keysOf = ({ key }) => (key === null ? [] : [key]), hasConverged }: Workload,
+    { serving, operations }: RunPlan,
+  ) {
     this.#keysOf = keysOf;
     this.#keepsWrites = hasConverged !== undefined;
     this.#operations = operations;

@@ -3,37 +3,36 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { HistoryEvent } from "../../checker/history/event.js";
+import type { History } from "../../checker/history/operation.js";
+import { pairEvents } from "../../checker/history/pair.js";
+import { type RunVerdict, judgeHistory } from "../../checker/judge.js";
 import { OnlineRegister, type Violation } from "../../checker/linearizability/online.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { UndoJournal } from "../../nemesis/index.js";
-import type { TestCluster } from "../core/test-cluster.js";
 import type { RemoteHost } from "../cluster/remote-host.js";
-import type { FaultSchedule, RunConfig, SuiteTestReference, TestConfig } from "../config/config.js";
-import type { RecordedMessage } from "../config/message.js";
-import { describeWorkloadName } from "../report/describe.js";
-import { isRegister } from "../workload/workload.js";
+import { OWN_PREFIX } from "../core/client.js";
+import type { StartedDatabase, RunnableTest } from "../core/database.js";
+import type { RecordedMessage } from "../core/message.js";
+import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
+import { type RunConfig, type SuiteTestReference, type TestSpec, isRegister } from "../core/test-spec.js";
+import { UsageError } from "../core/usage-error.js";
+import { readVersionOfKvtest } from "../core/version.js";
 import { createRun, formatRunId } from "./create-run.js";
-import type { StartedDatabase, TestCode } from "./database.js";
 import { RUN_FILES } from "./files.js";
-import { type EventCounts, HistoryWriter } from "./history-writer.js";
+import { HistoryWriter } from "./history-writer.js";
 import { createJournal, type JournalFile } from "./journals.js";
+import { type CheckOptions, createJudgeOptions } from "./judge-options.js";
 import { type JudgedRun, judgeRun, type MessageRetention } from "./judge-run.js";
-import { hideSecretsInLogs } from "./node-logs.js";
-import { OWN_PREFIX } from "../definition/database.js";
 import { MessageCapture } from "./message-capture.js";
-import type { RunObserver } from "./observer.js";
+import { hideSecretsInLogs } from "./node-logs.js";
 import { runPhases } from "./phases.js";
 import { ActivityRecorder, type RecordedActivity } from "./trace.js";
 import { updateIndex } from "./update-index.js";
 
 export interface RunOptions {
-  readonly test: TestConfig;
-  readonly schedule: FaultSchedule;
-  readonly code: TestCode;
   readonly out: string;
-  readonly version: string;
-  /** The command line that repeats the run, including the seed. A function if it contains the run directory. */
-  readonly command: string | ((dir: string) => string);
+  /** The command line that repeats the run, including the seed. If it ends with `--like`, the run directory is added. */
+  readonly command: string;
   /** The suite and test that the run belongs to. */
   readonly suite?: SuiteTestReference;
   /** The host of each node, if `test.network` is "hosts". They are closed at the end. */
@@ -44,13 +43,8 @@ export interface RunOptions {
   readonly allowVacuous: boolean;
   /** End the main phase at the first detected violation. The other phases follow as usual. */
   readonly failFast?: boolean;
-  readonly stepsMax?: number;
   /** Which link messages to keep: those around a violation (default), all (the latest 131,072), or none. */
   readonly messages?: MessageRetention;
-  /** Called with the cluster as soon as it is started, so that it can be killed when kvtest crashes. */
-  readonly onCluster?: (cluster: TestCluster) => void;
-  /** Called once, with counters that are updated during the run. */
-  readonly onCounters?: (counts: EventCounts) => void;
 }
 
 export type { MessageRetention };
@@ -61,19 +55,24 @@ export interface RunResult extends JudgedRun {
   readonly dir: string;
   readonly config: RunConfig;
   readonly interrupted: boolean;
+  /** What went wrong without changing the verdict, such as nodes that had no private networks. */
+  readonly warnings: readonly string[];
 }
 
-export async function run(options: RunOptions): Promise<RunResult> {
-  const { out, observer, signal, schedule, code, hosts } = options;
-  const { test, info } = await code.database.describe(options.test);
+/** Only `runTest` calls this, because it provides the network and the hosts. */
+export async function run(runnable: RunnableTest, options: RunOptions): Promise<Omit<RunResult, "warnings">> {
+  const { out, observer, signal, hosts } = options;
+  const { test, schedule, database } = runnable;
+  const info = test.database;
   const startedAt = new Date();
   const keyPrefix = OWN_PREFIX + startedAt.getTime().toString(36);
+  const usesKeyPrefix = database.removeKeys !== undefined;
   const header = {
-    format: 1,
-    version: options.version,
+    format: 2,
+    version: readVersionOfKvtest(),
     startedAt: startedAt.toISOString(),
-    database: code.database.usesKeyPrefix === true ? { ...info, keyPrefix } : info,
     ...test,
+    database: usesKeyPrefix ? { ...info, keyPrefix } : info,
     command: options.command,
     ...(options.suite === undefined ? {} : { suite: options.suite }),
   } as const;
@@ -84,12 +83,12 @@ export async function run(options: RunOptions): Promise<RunResult> {
   const journalFile = isElsewhere ? NO_JOURNAL_FILE : await createJournal(dir);
   const { journal } = journalFile;
   let messages: readonly RecordedMessage[] = [];
-  const activity = code.database.usesKeyPrefix === true && options.messages !== "none" ? new ActivityRecorder() : null;
+  const activity = usesKeyPrefix && options.messages !== "none" ? new ActivityRecorder() : null;
   let readActivity: (() => RecordedActivity) | undefined;
   try {
     const faults = schedule.faults.map(({ fault }) => fault);
     const recordMessages = options.messages !== "none";
-    const started = await code.database.start({
+    const started = await database.start({
       test,
       dir,
       keyPrefix,
@@ -102,8 +101,8 @@ export async function run(options: RunOptions): Promise<RunResult> {
       signal,
     });
     try {
-      options.onCluster?.(started.cluster);
-      messages = await record({ ...started, dir, config, journal, activity }, options);
+      observer.cluster(started.cluster);
+      messages = await record({ ...started, dir, config, journal, activity }, runnable, options);
       readActivity = activity?.finish();
     } finally {
       await started.cluster.stop();
@@ -115,11 +114,11 @@ export async function run(options: RunOptions): Promise<RunResult> {
   observer.phase("check", dir);
   const judged = await judgeRun(
     { dir, config, schedule, messages, readActivity },
-    { ...options, checkers: code.checkers },
+    { ...options, checkers: runnable.checkers },
   );
   if (info.logs === "failures") {
     for (const { node, text } of judged.logs) observer.warning(`${node} logged a failure: ${text.split("\n")[0]}`);
-    const left = judged.verdict.status === "valid" ? ((await code.database.removeKeys?.(keyPrefix)) ?? null) : null;
+    const left = judged.verdict.status === "valid" ? ((await database.removeKeys?.(keyPrefix)) ?? null) : null;
     if (left !== null) observer.warning(left);
     // The data can take hundreds of megabytes. After a violation or failure it may show the cause.
     if (judged.verdict.status === "valid" && judged.logs.length === 0)
@@ -142,9 +141,10 @@ interface Recording extends StartedDatabase {
 /** Runs all phases and writes the history. Returns the messages that the links recorded. */
 async function record(
   { dir, config, cluster, clients, exits, journal, activity }: Recording,
+  runnable: RunnableTest,
   options: RunOptions,
 ): Promise<readonly RecordedMessage[]> {
-  const { observer, signal, schedule, code } = options;
+  const { observer, signal } = options;
   const endMainPhase = new AbortController();
   const capture = new MessageCapture(cluster.messageLog ?? NO_MESSAGES);
   const watch = watchForViolation((violation) => {
@@ -158,12 +158,13 @@ async function record(
   const onFailure = (): void => endMainPhase.abort();
   const history = new HistoryWriter(join(dir, RUN_FILES.history), { listener, time, onFailure });
   const stopActivity = activity?.start(dir, () => history.now());
+  const progress = setInterval(() => observer.progress(history.counts), PROGRESS_MS).unref();
   try {
-    options.onCounters?.(history.counts);
     const control = { journal, signal, endMainPhase: endMainPhase.signal, observer };
-    const phases = runPhases({ config, schedule, cluster, clients, exits, code, history, ...control });
+    const phases = runPhases({ ...runnable, cluster, clients, exits, history, ...control });
     await (cluster.drive?.(phases) ?? phases);
   } finally {
+    clearInterval(progress);
     stopActivity?.();
     history.close();
   }
@@ -172,10 +173,41 @@ async function record(
 
 const NO_MESSAGES = { messages: () => Promise.resolve([]) };
 
-function idParts(test: TestConfig): readonly string[] {
-  const { protocol, nemesis, seed, maelstrom } = test;
-  const faults = nemesis.faults.length > 5 ? `${nemesis.faults.length}-faults` : nemesis.faults.join("+") || "calm";
-  return [describeWorkloadName(test), maelstrom === undefined ? protocol.mode : "maelstrom", faults, `s${seed}`];
+const PROGRESS_MS = 100;
+
+/** Workload, database, faults and seed. */
+function idParts({ workload, database, nemesis: { faults }, seed }: TestSpec): readonly string[] {
+  const kinds = faults.length > 5 ? `${faults.length}-faults` : faults.join("+") || "no-faults";
+  return [workload.name, database.name.replaceAll(/[^\w.]+/g, "-").slice(0, 40), kinds, `s${seed}`];
+}
+
+/** What a run leaves if it has no directory. */
+export interface JudgedHistory {
+  readonly config: TestSpec;
+  readonly history: History;
+  readonly verdict: RunVerdict;
+}
+
+/** Like `run`, for a simulated test, without files and without a report. @throws UsageError for other tests */
+export async function runInMemory(runnable: RunnableTest, checks: CheckOptions): Promise<JudgedHistory> {
+  const { test, database, checkers } = runnable;
+  if (test.simulated !== true) throw new UsageError("invalid options:", ["out: null requires simulate"]);
+  const { signal } = new AbortController();
+  const control = { journal: NO_UNDO_JOURNAL, signal, observer: SILENT_OBSERVER };
+  const { cluster, clients } = await database.start({
+    ...control,
+    test,
+    dir: "",
+    keyPrefix: "",
+    faults: [],
+    recordMessages: false,
+  });
+  const events: HistoryEvent[] = [];
+  const writer = new HistoryWriter(null, { listener: (event) => events.push(event), time: cluster.time });
+  const phases = runPhases({ ...runnable, ...control, cluster, clients, history: writer, endMainPhase: signal });
+  await (cluster.drive?.(phases) ?? phases);
+  const history = pairEvents(events);
+  return { config: test, history, verdict: judgeHistory(history, createJudgeOptions(test, { ...checks, checkers })) };
 }
 
 /** Calls `onViolation` once, for the first violation that the online check finds. */

@@ -9,8 +9,8 @@
 import { statSync } from "node:fs";
 import { stripVTControlCharacters } from "node:util";
 import type { Operation } from "../../checker/history/operation.js";
-import type { Exchange } from "../definition/database-client.js";
-import { formatExchange } from "../definition/http-template.js";
+import type { Exchange } from "../core/client.js";
+import { formatExchange } from "../core/exchange-text.js";
 import { hideSecrets } from "../core/secrets.js";
 import { findKey, type Trace, type TraceLine } from "../report/trace.js";
 import type { Violation } from "../report/violations.js";

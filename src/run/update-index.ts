@@ -8,11 +8,11 @@ import { join } from "node:path";
 import * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
+import type { RunObserver } from "../core/observer.js";
 import { truncate } from "../report/chart/format.js";
 import { findIndexData, renderRunIndex } from "../report/run-index.js";
 import { writeFileAtomically } from "./create-run.js";
 import { RUN_FILES } from "./files.js";
-import type { RunObserver } from "./observer.js";
 import { openRegularFile } from "./run-directory.js";
 
 const FILE_BYTES_MAX = 256 * 2 ** 20;

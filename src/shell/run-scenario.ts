@@ -5,14 +5,14 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { nameNodes } from "../core/test-spec.js";
 import { type ReferenceCluster, startReferenceCluster } from "../reference/cluster.js";
-import { toWords } from "../config/protocol-flags.js";
-import { parseClusterFlags } from "../config/flags.js";
 import { describeProtocol } from "../reference/database.js";
+import { formatStoreSetting, configureStore } from "../reference/settings.js";
 import { parseCommand } from "./command.js";
 import { ClusterControl } from "./control.js";
-import { formatStoredValues, type StoredValues, ShellSession } from "./session.js";
 import type { ScenarioPart, ExpectedState, ScenarioStep, Scenario } from "./scenario.js";
+import { formatStoredValues, type StoredValues, ShellSession } from "./session.js";
 
 /** Timeout for an expected state. */
 const STATE_TIMEOUT_MS = 15_000;
@@ -80,15 +80,18 @@ export async function runScenario(
 
 const formatClusterFlags = (cluster: ScenarioPart["cluster"]): string =>
   Object.entries(cluster)
-    .flatMap(([flag, value]) => toWords(flag, value))
+    .map(([name, value]) => (name === "nodes" ? `--nodes ${value}` : formatStoreSetting(name, value)))
     .join(" ");
 
 async function runPart(part: ScenarioPart, options: RunScenarioOptions): Promise<PartResult> {
-  const parsed = parseClusterFlags({ quorumTimeout: QUORUM_TIMEOUT, ...part.cluster }, SEED);
-  if (!parsed.ok) throw new Error(`invalid cluster of a scenario: ${parsed.problems.join("; ")}`);
-  const { nodes, protocol } = parsed.value;
+  const { nodes: count, ...settings } = part.cluster;
+  const problems: string[] = [];
+  const placement = count === undefined ? {} : { nodes: nameNodes(Number(count)) };
+  const store = configureStore({ quorumTimeout: QUORUM_TIMEOUT, ...settings }, placement, problems);
+  if (problems.length > 0) throw new Error(`invalid cluster of a scenario: ${problems.join("; ")}`);
+  const { nodes, protocol } = store;
   const dir = await mkdtemp(join(tmpdir(), "kvtest-scenario-"));
-  const cluster = await startReferenceCluster({ ...parsed.value, dir, portBase: null });
+  const cluster = await startReferenceCluster({ ...store, seed: SEED, dir, portBase: null });
   options.onCluster(cluster);
   const title = describeProtocol(protocol, nodes.length).join("; ");
   const head = { text: part.text, nodes: `kvtest cluster start ${formatClusterFlags(part.cluster)}`, cluster: title };

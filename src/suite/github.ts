@@ -1,18 +1,17 @@
 /** Formats the results for GitHub Actions: annotations of the suite file, and a job summary in Markdown. */
 
+import type { SuiteTest } from "../config/suite.js";
 import type { TestResult } from "./run-suite.js";
 
-export interface SuiteLocation {
-  readonly file: string;
-  readonly lineOf: (test: number) => number | null;
-}
-
 /** Returns workflow commands, one per line: errors for tests that did not pass, warnings for flaky ones. */
-export function formatAnnotations(results: readonly TestResult[], { file, lineOf }: SuiteLocation): readonly string[] {
+export function formatAnnotations(
+  results: readonly TestResult[],
+  { file, tests }: { readonly file: string; readonly tests: readonly Pick<SuiteTest, "line">[] },
+): readonly string[] {
   return results.flatMap((result) => {
     const { name, index, outcome, because, flaky, attempts } = result;
     if (outcome === "pass" && !flaky) return [];
-    const line = lineOf(index);
+    const line = tests[index]?.line ?? null;
     const place = [`file=${escapeProperty(file)}`, ...(line === null ? [] : [`line=${line}`])].join(",");
     const level = outcome === "pass" ? "warning" : "error";
     const first = attempts[0]?.because ?? "";

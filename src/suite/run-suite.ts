@@ -1,14 +1,13 @@
 /** Runs the tests of a suite one after another and decides their outcomes. */
 
+import { errorMessage } from "../../checker/base/text.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import { type Validity, worstValidity } from "../../checker/verdict.js";
-import { DefinitionError } from "../adapter/preflight.js";
-import type { FaultSchedule } from "../config/config.js";
-import type { SuiteTest } from "./definition.js";
-import { run, type RunOptions } from "../run/run.js";
-import type { ParseResult } from "../config/flags.js";
-import { resolveFaultSchedule, type TestWithFaults } from "../spec/faults.js";
-import { errorMessage } from "../../checker/base/text.js";
+import { requirePlan, withOptions } from "../config/plan.js";
+import { runTest } from "../config/run-test.js";
+import type { SuiteTest } from "../config/suite.js";
+import type { RunObserver } from "../core/observer.js";
+import { UsageError } from "../core/usage-error.js";
 
 /** unknown: inconclusive, and the suite does not accept that as passed. */
 export type TestOutcome = "pass" | "fail" | "unknown";
@@ -46,20 +45,16 @@ interface SuiteObserver {
 }
 
 export interface RunSuiteOptions {
-  /** `schedule`: that of an earlier run. Default: as the test and the seed of each attempt decide. */
-  readonly tests: readonly { readonly index: number; readonly test: SuiteTest; readonly schedule?: FaultSchedule }[];
+  /** `isRecorded`: its faults are those of an earlier run. Otherwise the seed of each attempt decides. */
+  readonly tests: readonly { readonly index: number; readonly test: SuiteTest; readonly isRecorded?: boolean }[];
   /** The suite file as the user named it. */
   readonly file: string;
-  /** The directory that files with faults are named from. */
-  readonly cwd: string;
   /** Number of failed tests after which the remaining ones are skipped; null: all tests run. */
   readonly bail: number | null;
   readonly out: string;
-  readonly version: string;
   readonly signal: AbortSignal;
   readonly observer: SuiteObserver;
-  readonly onCluster: RunOptions["onCluster"];
-  readonly runObserver: RunOptions["observer"];
+  readonly runObserver: Partial<RunObserver>;
   /** The command line that repeats the test. */
   readonly command: (test: SuiteTest, seed: number) => string;
 }
@@ -67,11 +62,11 @@ export interface RunSuiteOptions {
 /** Returns the completed results when the signal is aborted, or after `bail` failures. */
 export async function runSuite(options: RunSuiteOptions): Promise<readonly TestResult[]> {
   const results: TestResult[] = [];
-  for (const { index, test, schedule } of options.tests) {
+  for (const { index, test, isRecorded = false } of options.tests) {
     const attempts: Attempt[] = [];
     while (!options.signal.aborted) {
       options.observer.begin(test, index, attempts.length + 1);
-      const attempt = await runAttempt({ test, schedule, earlier: attempts.length }, options);
+      const attempt = await runAttempt({ test, isRecorded, earlier: attempts.length }, options);
       attempts.push(attempt);
       if (!shouldRetry(test, attempts)) break;
     }
@@ -86,7 +81,7 @@ export async function runSuite(options: RunSuiteOptions): Promise<readonly TestR
       name,
       index,
       expected,
-      expect: test.expect.map(({ text }) => text),
+      expect: test.expect,
       outcome,
       because,
       flaky,
@@ -101,40 +96,32 @@ export async function runSuite(options: RunSuiteOptions): Promise<readonly TestR
 
 interface AttemptInput {
   readonly test: SuiteTest;
-  readonly schedule: FaultSchedule | undefined;
+  readonly isRecorded: boolean;
   /** The number of previous attempts. */
   readonly earlier: number;
 }
 
-async function runAttempt({ test, schedule, earlier }: AttemptInput, options: RunSuiteOptions): Promise<Attempt> {
+async function runAttempt({ test, isRecorded, earlier }: AttemptInput, options: RunSuiteOptions): Promise<Attempt> {
   const began = performance.now();
   // A retry uses another seed unless the suite sets one, since the same operations would likely be inconclusive again.
-  const seed = test.isSeeded ? test.test.seed : (test.test.seed + earlier) % 2 ** 32;
+  const seed = (test.planned.test.seed + (test.isSeeded ? 0 : earlier)) % 2 ** 32;
   const took = (): number => Math.round(performance.now() - began);
   const command = options.command(test, seed);
   try {
-    const seeded = { ...test.test, seed };
-    const planned: ParseResult<TestWithFaults> =
-      schedule === undefined
-        ? resolveFaultSchedule(seeded, test.faults, options.cwd)
-        : { ok: true, value: { test: seeded, schedule } };
-    if (!planned.ok) throw new Error(planned.problems.join("; "));
-    const { dir, verdict } = await run({
-      ...planned.value,
-      code: test.code,
-      out: options.out,
-      version: options.version,
+    const planned = isRecorded ? test.planned : requirePlan(withOptions(test.planned.loaded, { seed }));
+    const { file, out, signal, runObserver: observer } = options;
+    const { dir, verdict } = await runTest(planned, {
+      out,
       command,
-      suite: { file: options.file, test: test.name },
-      signal: options.signal,
-      observer: options.runObserver,
-      allowVacuous: test.allowVacuous,
-      onCluster: options.onCluster,
+      suite: { file, test: test.name },
+      signal,
+      observer,
     });
     const judged = decideOutcome(test, verdict);
-    return { dir, seed, command, verdict: withoutLimits(verdict, test.test.limits), ...judged, tookMs: took() };
+    return { dir, seed, command, verdict: withoutLimits(verdict, planned.test.limits), ...judged, tookMs: took() };
   } catch (error) {
-    if (error instanceof DefinitionError) throw error;
+    // Such as a definition that does not fit its store.
+    if (error instanceof UsageError) throw error;
     // For example, the database did not start. That refutes no claim, and no policy accepts it. The remaining tests still run.
     const because = `the run failed: ${errorMessage(error)}`;
     return { dir: null, seed, command, verdict: "unknown", outcome: "unknown", because, tookMs: took() };

@@ -1,39 +1,36 @@
 /** Transfers between accounts, whose total must never change. */
 
-import type { Json } from "../../checker/history/event.js";
 import { uniformIndex } from "../../checker/base/random.js";
-import type { WorkloadDefinition } from "./definition.js";
+import type { Json } from "../../checker/history/event.js";
+import { option, integer, ON_OFF, type Values } from "../option.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { finalObjectReads, objectWorkload, op, unknownOperation } from "./objects.js";
 import { resultAt, type TxnMapping, type TxnStep } from "./txn.js";
+import { defineWorkload } from "./workload.js";
 
-export interface AccountOptions {
-  readonly accounts: number;
-  readonly total: number;
-  readonly maxTransfer: number;
-  readonly negativeBalances?: boolean;
-}
+const OPTIONS = {
+  accounts: option("number of accounts", integer({ min: 2, max: 1000 }), { default: 8 }),
+  total: option("sum of all balances", integer({ min: 0, max: 1e9 }), { default: 100 }),
+  maxTransfer: option("maximum amount of a transfer", integer({ min: 1, max: 1e9 }), { default: 5 }),
+  negativeBalances: option("balances may be negative", ON_OFF),
+};
+type AccountOptions = Values<typeof OPTIONS>;
 
-export const BANK: WorkloadDefinition<AccountOptions> = {
+export const bank = defineWorkload("bank", {
   operations: "transfers between accounts",
   finds: "totals that change: read skew, lost updates",
-  property: "Total of all accounts",
-  violation: "wrong total",
-  options: {
-    accounts: { kind: "integer", min: 2, max: 1000, default: "8", help: "number of accounts" },
-    total: { kind: "integer", min: 0, max: 1e9, default: "100", help: "sum of all balances" },
-    maxTransfer: { kind: "integer", min: 1, max: 1e9, default: "5", help: "maximum amount of a transfer" },
-    negativeBalances: { kind: "switch", help: "balances may be negative" },
-  },
-  create: (config, { seed }) => objectWorkload(bankMapping(config), bankOps(config, seed), finalObjectReads),
-  toCheckable: (config) => ({
-    name: "bank",
-    accounts: accountsOf(config),
-    total: config.total,
-    negative: config.negativeBalances === true,
+  options: OPTIONS,
+  create: (options) => ({
+    ...objectWorkload(bankMapping(options), (seed) => bankOps(options, seed), finalObjectReads),
+    check: {
+      name: "bank",
+      accounts: accountsOf(options),
+      total: options.total,
+      negative: options.negativeBalances === true,
+    },
   }),
-};
+});
 
 const accountsOf = ({ accounts }: AccountOptions): readonly string[] =>
   Array.from({ length: accounts }, (_, i) => `a${i}`);

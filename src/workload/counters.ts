@@ -1,26 +1,31 @@
 /** Additions to a counter, and reads of it. */
 
 import { uniformIndex } from "../../checker/base/random.js";
-import type { WorkloadDefinition } from "./definition.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { finalObjectReads, objectWorkload, op, unknownOperation } from "./objects.js";
 import { resultAt, type TxnMapping } from "./txn.js";
+import { defineWorkload } from "./workload.js";
 
-const defineCounter = (signs: boolean, operations: string, finds: string): WorkloadDefinition => ({
-  operations,
-  finds,
-  property: "Value of the counter",
-  violation: "wrong count",
-  options: {},
-  create: (_, { seed }) => objectWorkload(counterMapping, counterOps(seed, signs), finalObjectReads),
-});
+const defineCounter = (name: "counter" | "pn-counter" | "eventual-counter", operations: string, finds: string) =>
+  defineWorkload(name, {
+    operations,
+    finds,
+    options: {},
+    create: () => objectWorkload(counterMapping, (seed) => counterOps(seed, name !== "counter"), finalObjectReads),
+  });
 
-export const COUNTER_WORKLOADS = {
-  counter: defineCounter(false, "additions, reads", "lost or duplicated additions"),
-  "pn-counter": defineCounter(true, "additions and subtractions, reads", "lost or duplicated additions"),
-  "eventual-counter": defineCounter(true, "additions, final reads", "additions that some node never counts"),
-};
+export const counter = defineCounter("counter", "additions, reads", "lost or duplicated additions");
+export const pnCounter = defineCounter(
+  "pn-counter",
+  "additions and subtractions, reads",
+  "lost or duplicated additions",
+);
+export const eventualCounter = defineCounter(
+  "eventual-counter",
+  "additions, final reads",
+  "additions that some node never counts",
+);
 
 /** Half additions of 1 .. 5, half reads. `signs`: half of the additions are negative. */
 const counterOps = (seed: number, signs: boolean): Generator =>

@@ -1,91 +1,61 @@
 /** Random transactions of reads and writes (rw-register) or appends to lists (list-append). */
 
-import { levelProblems } from "../../checker/isolation/levels.js";
 import { uniformIndex, zipf } from "../../checker/base/random.js";
-import type { WorkloadDefinition } from "./definition.js";
+import { integer, option, choice, type Values } from "../option.js";
 import { generateStatefulOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
-import { finalTxnReads, readOf, txn, txnWorkload } from "./micro-ops.js";
+import { readOf, txn, txnWorkload } from "./micro-ops.js";
 import type { TxnStep } from "./txn.js";
+import { defineWorkload } from "./workload.js";
 
-const KEY_DISTS = ["exponential", "uniform", "zipf"] as const;
+const LENGTH = integer({ min: 1, max: 1000 });
 
-export interface CycleOptions {
-  /** Number of keys in use at the same time. */
-  readonly keyCount: number;
-  /** Probability of key i of those in use: proportional to 2^-i, uniform, or proportional to 1 / (i + 1). */
-  readonly keyDist: (typeof KEY_DISTS)[number];
-  readonly minTxnLength: number;
-  readonly maxTxnLength: number;
-  /** Number of writes after which a fresh key replaces a key. */
-  readonly maxWritesPerKey: number;
-  /** The isolation levels to check, by any name that the checker accepts. */
-  readonly consistency: readonly string[];
-}
-
-export type CycleWorkload = { readonly name: keyof typeof CYCLE_WORKLOADS } & CycleOptions;
-
-const LENGTH = { kind: "integer", min: 1, max: 1000 } as const;
-const LONGEST = 4;
-
-const defineCycles = (isList: boolean): Omit<WorkloadDefinition<CycleOptions>, "operations" | "finds"> => ({
-  options: {
-    keyCount: {
-      kind: "integer",
-      min: 1,
-      max: 100_000,
-      drawn: [null, "2", "4", "8"],
-      // As Elle: fewer keys when all are equally likely.
-      default: ({ keyDist }) => (keyDist === "uniform" ? "3" : "10"),
-      help: "number of keys in use (default: 10; 3 if uniform)",
-    },
-    keyDist: {
-      kind: "choice",
-      among: KEY_DISTS,
-      default: "exponential",
-      drawn: [null, "uniform", "uniform", "zipf"],
-      help: "how often each key is used",
-    },
-    minTxnLength: { ...LENGTH, default: "1", drawn: [null, "2"], help: "minimum operations per transaction" },
-    maxTxnLength: {
-      ...LENGTH,
-      default: ({ minTxnLength = 1 }) => String(Math.max(LONGEST, Number(minTxnLength) || 1)),
-      drawn: [null, null, "2", "8"],
-      help: `maximum operations per transaction (default: ${LONGEST})`,
-    },
-    maxWritesPerKey: {
-      kind: "integer",
-      min: 1,
-      max: 1_000_000,
-      default: "256",
-      drawn: ["2", "4", "8", "32", null],
-      help: "replace a key after this many writes",
-    },
-    consistency: {
-      kind: "models",
-      findProblems: levelProblems,
-      default: ({ isolation }) => isolation,
-      help: "required isolation levels",
-    },
-  },
-  findProblems: ({ minTxnLength: min, maxTxnLength: max }) =>
-    min > max ? [`--min-txn-length ${min} is more than --max-txn-length ${max}`] : [],
-  create: (options, { seed, concurrency }) =>
-    txnWorkload(cycleOps(isList, options, seed), (keys) => finalTxnReads(keys, concurrency)),
-});
-
-export const CYCLE_WORKLOADS: Record<"list-append" | "rw-register", WorkloadDefinition<CycleOptions>> = {
-  "list-append": {
-    operations: "transactions of reads and appends",
-    finds: "isolation anomalies, such as write skew (G2)",
-    ...defineCycles(true),
-  },
-  "rw-register": {
-    operations: "transactions of reads and writes",
-    finds: "isolation anomalies, with less information than lists",
-    ...defineCycles(false),
-  },
+const OPTIONS = {
+  keyCount: option("number of keys in use (default: 10; 3 if uniform)", integer({ min: 1, max: 100_000 }), {
+    drawn: [null, "2", "4", "8"],
+  }),
+  keyDist: option("how often each key is used", choice(["exponential", "uniform", "zipf"]), {
+    default: "exponential",
+    drawn: [null, "uniform", "uniform", "zipf"],
+  }),
+  minTxnLength: option("minimum operations per transaction", LENGTH, { default: 1, drawn: [null, "2"] }),
+  maxTxnLength: option("maximum operations per transaction (default: 4)", LENGTH, { drawn: [null, null, "2", "8"] }),
+  maxWritesPerKey: option("replace a key after this many writes", integer({ min: 1, max: 1_000_000 }), {
+    default: 256,
+    drawn: ["2", "4", "8", "32", null],
+  }),
 };
+
+/** The probability of key i of those in use is proportional to 2^-i (exponential), uniform, or to 1 / (i + 1) (zipf). */
+type CycleOptions = Values<typeof OPTIONS> & { readonly keyCount: number; readonly maxTxnLength: number };
+
+const defineCycles = (name: "list-append" | "rw-register", operations: string, finds: string) =>
+  defineWorkload(name, {
+    operations,
+    finds,
+    options: OPTIONS,
+    findProblems: ({ minTxnLength: min, maxTxnLength: max = min }) =>
+      min > max ? [`--set workload.min-txn-length=${min} is more than workload.max-txn-length=${max}`] : [],
+    create(given) {
+      // As Elle: fewer keys when all are equally likely.
+      const { keyCount = given.keyDist === "uniform" ? 3 : 10, maxTxnLength = Math.max(4, given.minTxnLength) } = given;
+      return {
+        ...txnWorkload((seed) => cycleOps(name === "list-append", { ...given, keyCount, maxTxnLength }, seed)),
+        check: { name, consistency: ["strict-serializable"] },
+      };
+    },
+  });
+
+export const listAppend = defineCycles(
+  "list-append",
+  "transactions of reads and appends",
+  "isolation anomalies, such as write skew (G2)",
+);
+export const rwRegister = defineCycles(
+  "rw-register",
+  "transactions of reads and writes",
+  "isolation anomalies, with less information than lists",
+);
 
 interface KeyPool {
   /** The keys in use, by number, and how often each was written. */

@@ -1,17 +1,13 @@
 /** Clients that compete for locks with leases. */
 
 import { uniformIndex } from "../../checker/base/random.js";
-import type { WorkloadDefinition } from "./definition.js";
+import { option, integer, ON_OFF } from "../option.js";
 import { retryUntilOk } from "./final-reads.js";
 import { generateObservingOps, type Op } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { inSequence } from "./sequence.js";
 import { eachThread } from "./threads.js";
-
-export interface LeaseOptions {
-  readonly lease: number;
-  readonly fencing?: boolean;
-}
+import { defineWorkload } from "./workload.js";
 
 /** The value of `acquire`. That of `release` has only the owner. */
 export type LockRequest = { readonly owner: number; readonly leaseMs: number; readonly fencing: boolean };
@@ -24,35 +20,28 @@ const READ_AGAIN_SHARE = 0.75;
 /** Reads without a lock. A replica that grants no locks has no other way to show that it serves. */
 const IDLE_READ_SHARE = 0.05;
 
-export const LOCK: WorkloadDefinition<LeaseOptions> = {
+export const lock = defineWorkload("lock", {
   operations: "acquire and release of locks with leases",
   finds: "two holders, fencing tokens out of order",
-  property: "Mutual exclusion",
-  violation: "two holders, or wrong tokens",
-  methods: ["acquireLock", "releaseLock", "read"],
   options: {
     // The final phase must outlast a lease.
-    lease: { kind: "integer", min: 10, max: 5000, default: "2000", help: "length of a lease, ms" },
-    fencing: {
-      kind: "switch",
-      help: "holders rely on their lease and their fencing token (default)",
-      no: "holders rely on the lock until they release it, which no lease can promise",
-    },
+    lease: option("length of a lease, ms", integer({ min: 10, max: 5000 }), { default: 2000 }),
+    fencing: option("off: holders rely on the lock until they release it, which no lease can promise", ON_OFF),
   },
-  needsExpect: ({ fencing }) => fencing === false,
-  create({ lease: leaseMs, fencing = true }, { seed, concurrency }) {
+  create({ lease: leaseMs, fencing = true }) {
     const acquire = (key: string, owner: number): Op => ({ f: "acquire", key, value: { owner, leaseMs, fencing } });
     // Every lock must become free again. Only the first thread asks, because the others may be on replicas.
     const final = (thread: number): Generator =>
       inSequence(thread === 0 ? LOCKS.map((key) => retryUntilOk(acquire(key, -1))) : []);
     return {
-      main: lockOps(seed, concurrency, acquire),
+      methods: ["acquireLock", "releaseLock", "read"],
+      needsExpect: !fencing,
+      generator: ({ seed, concurrency }) => lockOps(seed, concurrency, acquire),
       final: () => eachThread(final),
-      mapping: null,
       keysOf: () => [],
     };
   },
-};
+});
 
 /** A thread's latest attempt to get a lock. */
 interface Attempt {

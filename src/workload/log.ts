@@ -3,31 +3,28 @@
 import { isArray, isObject } from "../../checker/base/json.js";
 import { uniformIndex } from "../../checker/base/random.js";
 import type { Json } from "../../checker/history/event.js";
-import type { WorkloadDefinition } from "./definition.js";
 import { finalReads } from "./final-reads.js";
 import { generateObservingOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { replaceOps } from "./replace.js";
+import { defineWorkload } from "./workload.js";
 
 const LOGS = 4;
 /** All logs are replaced after so many operations. A log then has about 25 messages, which one operation can read. */
 const OPERATIONS_PER_ROUND = 200;
 const FROM_START_SHARE = 0.1;
 
-export const LOG: WorkloadDefinition = {
+export const log = defineWorkload("log", {
   operations: "send to logs, poll by offset",
   finds: "lost, duplicated or reordered messages",
-  property: "Messages of the logs",
-  violation: "wrong messages",
-  methods: ["appendToLog", "readLog"],
   options: {},
-  create: (_, { seed, concurrency, homes }) => ({
-    main: logOps(seed),
-    final: (keys) => replaceOps(finalReads(keys, concurrency, homes), () => ({ f: "replay" })),
-    mapping: null,
+  create: () => ({
+    methods: ["appendToLog", "readLog"],
+    generator: ({ seed }) => logOps(seed),
+    final: (keys, { concurrency, homes }) => replaceOps(finalReads(keys, concurrency, homes), () => ({ f: "replay" })),
     keysOf: ({ f, key }) => (f === "send" && key !== null ? [key] : []),
   }),
-};
+});
 
 /**
  * Half sends, half polls. Most polls begin at the last message that anybody has read, so that two clients can disagree on it. The

@@ -2,16 +2,16 @@
 
 import type { Json } from "../../checker/history/event.js";
 import { retryUntilOk } from "./final-reads.js";
-import type { Workload } from "./definition.js";
 import type { Op, Random } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { andThen } from "./sequence.js";
 import { eachThread } from "./threads.js";
 import type { TxnMapping, TxnStep } from "./txn.js";
+import type { WorkloadParts } from "./workload.js";
 
-export const txnWorkload = (main: Generator, final: Workload["final"]): Workload => ({
-  main,
-  final,
+export const txnWorkload = (generate: (seed: number) => Generator): WorkloadParts => ({
+  generator: ({ seed }) => generate(seed),
+  final: (keys, { concurrency }) => finalTxnReads(keys, concurrency),
   mapping: microOpMapping,
   keysOf: ({ value }) => txnKeys(value),
 });

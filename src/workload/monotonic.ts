@@ -1,27 +1,21 @@
 /** Counters that only grow. */
 
 import { uniformIndex } from "../../checker/base/random.js";
-import type { WorkloadDefinition } from "./definition.js";
+import { option, integer } from "../option.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
-import { finalTxnReads, readOf, shuffle, txn, txnWorkload } from "./micro-ops.js";
+import { readOf, shuffle, txn, txnWorkload } from "./micro-ops.js";
+import { defineWorkload } from "./workload.js";
 
-export interface MonotonicOptions {
-  readonly keyCount: number;
-}
-
-export const MONOTONIC: WorkloadDefinition<MonotonicOptions> = {
+export const monotonic = defineWorkload("monotonic", {
   operations: "increments, reads of several counters",
   finds: "counters that go backwards",
-  property: "Monotonic values",
-  violation: "value that went back",
-  options: { keyCount: { kind: "integer", min: 2, max: 1000, default: "4", help: "number of counters" } },
-  create: (options, { seed, concurrency }) =>
-    txnWorkload(monotonicOps(options, seed), (keys) => finalTxnReads(keys, concurrency)),
-};
+  options: { keyCount: option("number of counters", integer({ min: 2, max: 1000 }), { default: 4 }) },
+  create: ({ keyCount }) => txnWorkload((seed) => monotonicOps(keyCount, seed)),
+});
 
 /** Counters c0, c1, ...: a transaction increments and reads one counter, or reads several. */
-const monotonicOps = ({ keyCount }: MonotonicOptions, seed: number): Generator =>
+const monotonicOps = (keyCount: number, seed: number): Generator =>
   generateOps(seed, (_, random) => {
     const keys = shuffle(keyCount, random).map((i) => `c${i}`);
     const [first = "c0"] = keys;

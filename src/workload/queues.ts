@@ -1,48 +1,34 @@
 /** Elements that are added to a queue and removed from it. */
 
-import { DELIVERIES, type TotalQueueOptions } from "../../checker/workload/total-queue.js";
+import { DELIVERIES } from "../../checker/workload/total-queue.js";
+import { option, choice } from "../option.js";
 import { limit, untilResult } from "./bounds.js";
-import type { WorkloadDefinition } from "./definition.js";
 import { generateOps, repeatOp } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { objectWorkload, op, unknownOperation } from "./objects.js";
 import { eachThread } from "./threads.js";
 import { resultAt, type TxnMapping } from "./txn.js";
+import { defineWorkload } from "./workload.js";
 
-/** `backlog`: about as many elements wait in the queue. */
-const createWith =
-  (backlog: number): WorkloadDefinition["create"] =>
-  (_, { seed }) =>
-    objectWorkload(queueMapping, queueOps(seed, backlog), finalDrain);
-
-const QUEUE: WorkloadDefinition = {
+export const queue = defineWorkload("queue", {
   operations: "enqueue, dequeue",
   finds: "elements never enqueued, or dequeued twice",
-  property: "Order of the queue",
-  violation: "queue out of order",
   options: {},
-  create: createWith(0),
-};
+  create: () => objectWorkload(queueMapping, (seed) => queueOps(seed, 0), finalDrain),
+});
 
-const TOTAL_QUEUE: WorkloadDefinition<TotalQueueOptions> = {
+export const totalQueue = defineWorkload("total-queue", {
   operations: "enqueue, dequeue, a final drain",
   finds: "lost elements, or duplicated ones",
-  property: "Elements of the queue",
-  violation: "wrong elements",
-  options: {
-    delivery: {
-      kind: "choice",
-      among: DELIVERIES,
-      help: "how often each element is dequeued (default: at-least-once)",
-    },
-  },
+  options: { delivery: option("how often each element is dequeued (default: at-least-once)", choice(DELIVERIES)) },
   // Each dequeue with an unknown outcome excuses a missing element, so the loss of a short queue would go unnoticed.
-  create: createWith(200),
-};
+  create: ({ delivery }) => ({
+    ...objectWorkload(queueMapping, (seed) => queueOps(seed, 200), finalDrain),
+    check: { name: "total-queue", ...(delivery && { delivery }) },
+  }),
+});
 
-export const QUEUE_WORKLOADS = { queue: QUEUE, "total-queue": TOTAL_QUEUE };
-
-/** Half of the operations enqueue 0, 1, 2, ..., and half dequeue. Until the backlog is there, only a quarter do. */
+/** Half of the operations enqueue 0, 1, 2, ..., and half dequeue. Until `backlog` elements wait, only a quarter do. */
 const queueOps = (seed: number, backlog: number): Generator =>
   generateOps(seed, (n, random) => (random("f") < (n < 2 * backlog ? 0.25 : 0.5) ? op("dequeue") : op("enqueue", n)));
 

@@ -7,138 +7,106 @@
  * all operations take equally long, the ratio over all threads is 60 : 25 : 15.
  */
 
+import { uniformIndex, deriveSeed } from "../../checker/base/random.js";
+import { formatCount, formatNumber } from "../../checker/base/text.js";
 import type { Json, OpEvent } from "../../checker/history/event.js";
+import { defineType, option, integer, decimal, ON_OFF, type Values } from "../option.js";
 import { limit } from "./bounds.js";
+import { finalReads } from "./final-reads.js";
 import { generateObservingOps, type Op, type Random } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
-import { uniformIndex, deriveSeed } from "../../checker/base/random.js";
-import type { WorkloadDefinition } from "./definition.js";
-import { finalReads } from "./final-reads.js";
-import { parseConsistencyName } from "../../checker/consistency/models.js";
-import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { keySlots } from "./slots.js";
 import { DONE_STEP, wrapStep } from "./step.js";
+import { defineWorkload, type WorkloadParts } from "./workload.js";
 
-export interface RegisterOptions {
-  readonly keys: number;
-  /** Written values are 0 .. values-1, unless values are unique. */
-  readonly values: number;
-  /** Key i is drawn with probability proportional to 1 / (i + 1)^skew; 0: uniform. */
-  readonly skew: number;
-  /** Number of operations after which a fresh key replaces a key; null: see `shortLived`. */
-  readonly opsPerKey: number | null;
-  /** Share of the writes that delete the key by writing null, 0..1. Absent: none. */
-  readonly deleteRate?: number;
-  /** false: issue writes instead of cas, for stores without it. */
-  readonly cas?: boolean;
-  /** Shares of the operations of every thread. Absent: half of the threads only read. */
-  readonly mix?: OperationMix;
-  /** The models that the claim "consistency" requires, by any name that its checker accepts. Absent: linearizable. */
-  readonly consistency?: readonly string[];
-}
-
-export type RegisterWorkload = { readonly name: keyof typeof REGISTER_WORKLOADS } & RegisterOptions;
-
-/** Shares that add up to 1. */
-interface OperationMix {
+export interface OperationMix {
   readonly read: number;
   readonly write: number;
   readonly cas: number;
 }
 
-const OPTIONS: WorkloadDefinition<RegisterOptions>["options"] = {
-  keys: {
-    kind: "integer",
-    min: 1,
-    max: 1_000_000,
-    default: "5",
+/** "read:50,write:25". Operations that are not named have no share. */
+const MIX = defineType<Partial<OperationMix>, OperationMix>(
+  "<shares>",
+  "shares, such as read:10,write:10,cas:10",
+  (text) => {
+    const pairs = text.split(",").map((part) => /^ *(read|write|cas):(\d+(?:\.\d+)?)%? *$/.exec(part));
+    const weigh = (name: string): number => Number(pairs.find((pair) => pair?.[1] === name)?.[2] ?? 0);
+    const mix = { read: weigh("read"), write: weigh("write"), cas: weigh("cas") };
+    const isValid = !pairs.includes(null) && new Set(pairs.map((pair) => pair?.[1])).size === pairs.length;
+    return isValid && mix.read + mix.write + mix.cas > 0 ? mix : undefined;
+  },
+);
+
+const SHARED_OPTIONS = {
+  keys: option("number of keys in use", integer({ min: 1, max: 1_000_000 }), {
+    default: 5,
     drawn: ["1", "2", null, "20"],
-    help: "number of keys in use",
-  },
-  values: { kind: "integer", min: 1, max: 1_000_000_000, default: "5", help: "written values are 0 to n-1" },
-  skew: {
-    kind: "number",
-    min: 0,
-    max: 10,
-    default: "0",
+  }),
+  skew: option("0: uniform keys; s: key k is drawn in proportion to 1/(k+1)^s", decimal({ min: 0, max: 10 }), {
+    default: 0,
     drawn: [null, null, "1"],
-    help: "0: uniform keys; s: key k is drawn in proportion to 1/(k+1)^s",
-  },
-  opsPerKey: {
-    kind: "integer",
-    min: 1,
-    max: 1e9,
-    default: null,
-    drawn: [null, null, "4", "20", "100"],
-    help: "replace a key after this many operations (default: three keys in five, often and at each fault)",
-  },
-  deleteRate: {
-    kind: "number",
-    min: 0,
-    max: 1,
+  }),
+  opsPerKey: option(
+    "replace a key after this many operations (default: three keys in five, often and at each fault)",
+    integer({ min: 1, max: 1e9 }),
+    { drawn: [null, null, "4", "20", "100"] },
+  ),
+  deleteRate: option("share of the writes that delete the key, 0 to 1 (default: 0)", decimal({ min: 0, max: 1 }), {
     drawn: [null, null, null, "0.3"],
-    help: "share of the writes that delete the key, 0 to 1 (default: 0)",
-  },
-  cas: {
-    kind: "switch",
-    help: "include compare-and-set (default: on, if the database promises that it is atomic)",
-    no: "write instead of compare-and-set",
-  },
-  mix: {
-    kind: "shares",
-    of: ["read", "write", "cas"],
-    drawn: [null, null, "read=1,write=1", "read=1,write=4"],
-    help: "shares of the operations, such as read=50,write=25,cas=25",
-  },
-  consistency: {
-    kind: "models",
-    findProblems: (names) =>
-      names.flatMap((name) => {
-        const parsed = parseConsistencyName(name);
-        return parsed.kind === "problem" ? parsed.problem : [];
-      }),
-    help: "required models, such as causal",
-  },
+  }),
+  cas: option("include compare-and-set (default: on, if the database promises that it is atomic)", ON_OFF),
+  mix: option("shares of the operations of every client (default: half of the clients only read)", MIX, {
+    drawn: [null, null, "read:1,write:1", "read:1,write:4"],
+  }),
 };
 
-const defineRegisters = (unique: boolean): Pick<WorkloadDefinition<RegisterOptions>, "describe" | "create"> => ({
-  describe: ({ keys, values, skew, opsPerKey, cas, deleteRate }) => [
-    formatCount(keys, "key"),
-    unique ? "every written value distinct" : `values 0 to ${values - 1}`,
-    ...(cas === false ? ["no cas"] : []),
-    ...(deleteRate === undefined ? [] : [`${deleteRate * 100} % of the writes delete`]),
-    ...(skew === 0 ? [] : [`skew ${skew}`]),
-    ...(opsPerKey === null ? [] : [`a fresh key after ${formatNumber(opsPerKey)} operations`]),
-  ],
-  create: (options, { seed, concurrency, homes, timeLimitMs = 0 }) => ({
-    main: registerOps({ options, seed, concurrency, unique, timeLimitMs }),
-    final: (keys) => finalReads(keys, concurrency, homes),
-    mapping: null,
-    keysOf: ({ key }) => (key === null ? [] : [key]),
-  }),
+/** `values`: absent if every write of a key has a different value. */
+type RegisterOptions = Values<typeof SHARED_OPTIONS> & { readonly values?: number };
+
+export const register = defineWorkload("register", {
+  operations: "read, write, compare-and-set",
+  finds: "stale reads, lost updates, split brain",
+  options: {
+    ...SHARED_OPTIONS,
+    values: option("written values are 0 to n-1", integer({ min: 1, max: 1_000_000_000 }), { default: 5 }),
+  },
+  create: createRegisters,
 });
 
-export const REGISTER_WORKLOADS: Record<"register" | "unique-register", WorkloadDefinition<RegisterOptions>> = {
-  register: {
-    operations: "read, write, compare-and-set",
-    finds: "stale reads, lost updates, split brain",
-    options: OPTIONS,
-    ...defineRegisters(false),
-  },
-  "unique-register": {
-    operations: "the same; no value is written twice",
-    finds: "the same, and decides every weaker model",
-    options: { ...OPTIONS, values: { ...OPTIONS.values, isFixed: true } },
-    ...defineRegisters(true),
-  },
-};
+export const uniqueRegister = defineWorkload("unique-register", {
+  operations: "the same; no value is written twice",
+  finds: "the same, and decides every weaker model",
+  options: SHARED_OPTIONS,
+  create: createRegisters,
+});
+
+function createRegisters(options: RegisterOptions): WorkloadParts {
+  const { keys, values, skew, opsPerKey, deleteRate } = options;
+  return {
+    check: { name: values === undefined ? "unique-register" : "register" },
+    description: [
+      formatCount(keys, "key"),
+      values === undefined ? "every written value distinct" : `values 0 to ${values - 1}`,
+      ...(options.cas === false ? ["no cas"] : []),
+      ...(deleteRate === undefined ? [] : [`${deleteRate * 100} % of the writes delete`]),
+      ...(skew === 0 ? [] : [`skew ${skew}`]),
+      ...(opsPerKey === undefined ? [] : [`a fresh key after ${formatNumber(opsPerKey)} operations`]),
+    ],
+    generator: ({ seed, concurrency, timeLimitMs = 0 }) => registerOps({ options, seed, concurrency, timeLimitMs }),
+    final: (used, { concurrency, homes }) => finalReads(used, concurrency, homes),
+  };
+}
+
+function toShares({ read, write, cas }: OperationMix): OperationMix {
+  const sum = read + write + cas;
+  return { read: read / sum, write: write / sum, cas: cas / sum };
+}
 
 interface RegisterOpsOptions {
   readonly options: RegisterOptions;
   readonly seed: number;
   readonly concurrency: number;
-  /** Whether every write of a key has a different value. Otherwise values are drawn from 0 .. values-1. */
-  readonly unique: boolean;
   readonly timeLimitMs: number;
 }
 
@@ -152,6 +120,7 @@ const RANDOM_CAS = 0.25;
 function registerOps(plan: RegisterOpsOptions): Generator {
   const { options, seed, concurrency } = plan;
   const writers = Math.ceil(concurrency / 2);
+  const given = options.mix && toShares(options.mix);
   return keySlots({
     seed,
     slots: options.keys,
@@ -161,7 +130,7 @@ function registerOps(plan: RegisterOpsOptions): Generator {
         seed: deriveSeed(seed, number, "key"),
         state: null,
         op: (n, random, thread, current) => {
-          const mix = options.mix ?? (thread < writers ? WRITER_MIX : READER_MIX);
+          const mix = given ?? (thread < writers ? WRITER_MIX : READER_MIX);
           const u = random("f");
           if (u < mix.read) return read;
           // A cas needs a value to replace.
@@ -171,7 +140,7 @@ function registerOps(plan: RegisterOpsOptions): Generator {
         },
         observe: lastSeen,
       });
-      if (options.opsPerKey !== null) return limit(options.opsPerKey, ops);
+      if (options.opsPerKey !== undefined) return limit(options.opsPerKey, ops);
       const opsMin = LIFETIMES[(number % options.keys) % LIFETIMES.length]!;
       return opsMin === null ? ops : shortLived(ops, { opsMin, nsMin: (plan.timeLimitMs * 1e6) / GENERATIONS_MAX });
     },
@@ -219,11 +188,13 @@ const cas = (from: Json, to: Json): Op => ({ f: "cas", key: null, value: [from, 
 
 /** n counts the operations of one key over all threads, so it is unique for its key. */
 const newValue = (plan: RegisterOpsOptions, n: number, random: Random): number =>
-  plan.unique ? n : uniformIndex(random("value"), plan.options.values);
+  plan.options.values === undefined ? n : uniformIndex(random("value"), plan.options.values);
 
 /** Usually the value that was last seen, so that some cas succeed. */
 const expectedValue = (plan: RegisterOpsOptions, random: Random, current: Json): Json =>
-  !plan.unique && random("blind") < RANDOM_CAS ? uniformIndex(random("expected"), plan.options.values) : current;
+  plan.options.values !== undefined && random("blind") < RANDOM_CAS
+    ? uniformIndex(random("expected"), plan.options.values)
+    : current;
 
 /** The value of the key after the latest successful operation; null while it is unknown. */
 function lastSeen(known: Json, event: OpEvent): Json {

@@ -1,26 +1,23 @@
 /** Additions to a set, and reads of it. */
 
 import type { Json } from "../../checker/history/event.js";
-import type { WorkloadDefinition } from "./definition.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { finalObjectReads, objectWorkload, op, unknownOperation } from "./objects.js";
 import { resultAt, type TxnMapping, type TxnStep } from "./txn.js";
+import { defineWorkload } from "./workload.js";
 
-const defineSet = (operations: string, finds: string): WorkloadDefinition => ({
-  operations,
-  finds,
-  property: "Elements of the set",
-  violation: "wrong elements",
-  options: {},
-  create: (_, { seed }) => objectWorkload(setMapping, setOps(seed), finalObjectReads),
-});
+const defineSet = (name: "set" | "set-full" | "eventual-set", operations: string, finds: string) =>
+  defineWorkload(name, {
+    operations,
+    finds,
+    options: {},
+    create: () => objectWorkload(setMapping, setOps, finalObjectReads),
+  });
 
-export const SET_WORKLOADS = {
-  set: defineSet("additions, a final read", "lost or unexpected elements"),
-  "set-full": defineSet("additions, reads", "lost and stale elements, and for how long"),
-  "eventual-set": defineSet("additions, reads", "elements that some node never returns"),
-};
+export const set = defineSet("set", "additions, a final read", "lost or unexpected elements");
+export const setFull = defineSet("set-full", "additions, reads", "lost and stale elements, and for how long");
+export const eventualSet = defineSet("eventual-set", "additions, reads", "elements that some node never returns");
 
 /** The set is stored in parts, because every addition rewrites one part. */
 const PARTS = 16;

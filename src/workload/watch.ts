@@ -4,11 +4,11 @@ import { isArray, isObject } from "../../checker/base/json.js";
 import { uniformIndex } from "../../checker/base/random.js";
 import type { Json } from "../../checker/history/event.js";
 import { timeLimit } from "./bounds.js";
-import type { WorkloadDefinition } from "./definition.js";
 import { generateObservingOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { pace } from "./pacing.js";
 import { DONE_STEP, PENDING_STEP } from "./step.js";
+import { defineWorkload, type WorkloadParameters } from "./workload.js";
 
 /** All keys of the workload begin with it. */
 export const WATCHED_PREFIX = "w";
@@ -23,24 +23,26 @@ const ROAMING_SUBSCRIBERS = 2;
 const WATCH_SHARE = 0.15;
 const RECONNECT_SHARE = 0.1;
 
-export const WATCH: WorkloadDefinition = {
+export const watch = defineWorkload("watch", {
   operations: "writes, and subscribers to them",
   finds: "missed, repeated or reordered changes",
-  property: "Changes that subscribers receive",
-  violation: "wrong changes",
-  methods: ["write", "watch"],
   options: {},
-  create(_, { seed, concurrency, homes = concurrency }) {
-    const subscribers = Array.from({ length: homes + ROAMING_SUBSCRIBERS }, (_unused, i) => i);
-    const start = { subscribers, marker: 0, behind: null, rewriteNs: 0 };
-    return {
-      main: watchOps(seed, subscribers.length),
-      final: () => timeLimit(CATCH_UP_NS, pace(CATCH_UP_RATE, awaitMarker(start))),
-      mapping: null,
-      keysOf: () => [],
-    };
-  },
-};
+  create: () => ({
+    methods: ["write", "watch"],
+    generator: (parameters) => watchOps(parameters.seed, countSubscribers(parameters)),
+    final: (_, parameters) => {
+      const subscribers = Array.from({ length: countSubscribers(parameters) }, (_unused, i) => i);
+      return timeLimit(
+        CATCH_UP_NS,
+        pace(CATCH_UP_RATE, awaitMarker({ subscribers, marker: 0, behind: null, rewriteNs: 0 })),
+      );
+    },
+    keysOf: () => [],
+  }),
+});
+
+const countSubscribers = ({ concurrency, homes = concurrency }: WorkloadParameters): number =>
+  homes + ROAMING_SUBSCRIBERS;
 
 /** The first operations subscribe. The state is the process of each subscriber's open operation. */
 const watchOps = (seed: number, count: number): Generator =>

@@ -1,69 +1,104 @@
-/** All workloads, and questions about a configured one. */
+/** What a workload is. Those of kvtest and those of users have the same type. */
 
+import type { JsonObject } from "../../checker/base/json.js";
+import { toKebabCase } from "../../checker/base/text.js";
+import type { Json, OpEvent } from "../../checker/history/event.js";
+import type { Checker } from "../../checker/judge.js";
 import type { CheckableWorkload } from "../../checker/workload/workload.js";
-import { BANK } from "./bank.js";
-import { COUNTER_WORKLOADS } from "./counters.js";
-import { CYCLE_WORKLOADS } from "./cycles.js";
-import type { Workload, WorkloadDefinition, WorkloadParameters } from "./definition.js";
-import { GROUP_WORKLOADS } from "./key-groups.js";
-import { LOCK } from "./lock.js";
-import { LOG } from "./log.js";
-import { MONOTONIC } from "./monotonic.js";
-import { QUEUE_WORKLOADS } from "./queues.js";
-import { REGISTER_WORKLOADS, type RegisterWorkload } from "./register.js";
-import { SET_WORKLOADS } from "./sets.js";
-import { UNIQUE_IDS } from "./unique-ids.js";
-import { WATCH } from "./watch.js";
-import type { CustomWorkloadConfig } from "./custom.js";
+import { createPreset, formatValue, type Options, type Preset, type Values } from "../option.js";
+import type { Generator } from "./generator.js";
+import type { TxnMapping } from "./txn.js";
 
-const DEFINITIONS = {
-  ...REGISTER_WORKLOADS,
-  ...CYCLE_WORKLOADS,
-  bank: BANK,
-  ...GROUP_WORKLOADS,
-  monotonic: MONOTONIC,
-  "unique-ids": UNIQUE_IDS,
-  ...COUNTER_WORKLOADS,
-  ...SET_WORKLOADS,
-  ...QUEUE_WORKLOADS,
-  watch: WATCH,
-  lock: LOCK,
-  log: LOG,
-};
-export type WorkloadName = keyof typeof DEFINITIONS;
-export const WORKLOADS: { readonly [name in WorkloadName]: WorkloadDefinition } = DEFINITIONS;
-export const WORKLOAD_NAMES = Object.keys(WORKLOADS) as [WorkloadName, ...WorkloadName[]]; // the keys of a table with every workload
+/** A read changes nothing, so it has failed if it times out. A write may then still take effect. */
+export type OperationKinds<F extends string = string> = { readonly [f in F]: "read" | "write" };
 
-/** Workloads that only Maelstrom nodes support. `src/maelstrom` generates their operations. */
-export const MAELSTROM_ONLY_WORKLOADS = ["echo", "kafka"] as const;
-
-type OptionsOf<Definition> = Definition extends WorkloadDefinition<infer Options> ? Options : never;
-
-/** A workload and its options, as stored in the field `workload` of a run's config.json. */
-export type WorkloadConfig =
-  | { [name in WorkloadName]: { readonly name: name } & OptionsOf<(typeof DEFINITIONS)[name]> }[WorkloadName]
-  | { readonly name: (typeof MAELSTROM_ONLY_WORKLOADS)[number] }
-  | CustomWorkloadConfig;
-
-/** Whether the workload needs only read, write and cas of single keys. Others need transactions, or `methodsOf`. */
-export const isRegister = (config: Pick<WorkloadConfig, "name">): config is RegisterWorkload =>
-  Object.hasOwn(REGISTER_WORKLOADS, config.name);
-
-/** Null for other names, such as workloads that only Maelstrom nodes support. */
-export const definitionOf = ({ name }: { readonly name: string }): WorkloadDefinition | null =>
-  Object.hasOwn(WORKLOADS, name) ? WORKLOADS[name as WorkloadName] : null;
-
-/** The methods that a client needs for a workload that is made of neither registers nor transactions; otherwise null. */
-export const methodsOf = (config: { readonly name: string }): readonly string[] | null =>
-  definitionOf(config)?.methods ?? null;
-
-export function createWorkload(config: WorkloadConfig, parameters: WorkloadParameters): Workload {
-  const definition = definitionOf(config);
-  if (definition === null) throw new RangeError(`only Maelstrom nodes support the workload ${config.name}`);
-  return definition.create(config, parameters);
+/**
+ * Which operations clients invoke, and what their results must satisfy.
+ *
+ * @example
+ * const workload = { name: "lease", operations: { acquire: "write", release: "write" }, checkers: [linearizable(model)] };
+ * const extended = { ...workloads.bank({ accounts: 5 }), checkers: [mine] };
+ */
+export interface Workload<F extends string = string> {
+  readonly name: string;
+  /** Operations of your own. Each is a method of the database's client. */
+  readonly operations?: OperationKinds<F>;
+  /** Should be endless: the run limits its time and rate. Default: random `operations` without a key or value. */
+  readonly generator?: (parameters: WorkloadParameters) => Generator;
+  /** Runs after the last fault, and must end with a success on every thread. `keys`: all that were used. Default: nothing. */
+  readonly final?: (keys: readonly string[], parameters: WorkloadParameters) => Generator;
+  /** Must find the history valid. */
+  readonly checkers?: readonly Checker[];
+  /** Lets the checkers of kvtest judge the history, as one of this workload. */
+  readonly check?: CheckableWorkload;
+  /** What a client needs for it. Default: `operations`, `transact` with a `mapping`, or else `read` and `write`. */
+  readonly methods?: readonly string[];
+  /** Maps operations to transactions. Absent: the client has a method for each. */
+  readonly mapping?: TxnMapping;
+  /** The keys that an operation uses, for `final`. Default: its own key. */
+  readonly keysOf?: (event: OpEvent) => readonly string[];
+  /** If present, `final` is one read per thread, which is repeated until their results satisfy this. */
+  readonly hasConverged?: (results: readonly Json[], writes: WriteSummary) => boolean;
+  /** The weakest isolation level under which `check` must find nothing. Default: snapshot isolation. */
+  readonly requiredIsolation?: string;
+  /** Whether it asks for more than any database promises, so that nothing is claimed by default. */
+  readonly needsExpect?: boolean;
+  /** How long a client waits for a reply, unless the test says so. Default: as for any workload. */
+  readonly timeoutMs?: number;
+  /** The options that it was created with, and the same in words. */
+  readonly options?: JsonObject;
+  readonly description?: readonly string[];
 }
 
-/** The workload as the checkers need it. */
-export const toCheckableWorkload = (config: WorkloadConfig): CheckableWorkload =>
-  // Without `toCheckable`, the checker has the same options.
-  definitionOf(config)?.toCheckable?.(config) ?? (config as CheckableWorkload);
+export interface WorkloadParameters {
+  readonly seed: number;
+  readonly concurrency: number;
+  /** The number of nodes that the threads are assigned to, in turn. Default: each thread has its own. */
+  readonly homes?: number;
+  /** How long the main phase lasts. Default: not known. */
+  readonly timeLimitMs?: number;
+}
+
+export interface WriteSummary {
+  /** The values of all acknowledged writes. */
+  readonly acknowledged: readonly Json[];
+  /** Number of writes with an unknown outcome. */
+  readonly unknown: number;
+}
+
+export const listMethods = ({ methods, operations, mapping }: Workload): readonly string[] =>
+  methods ??
+  (operations === undefined ? (mapping === undefined ? ["read", "write"] : ["transact"]) : Object.keys(operations));
+
+/** The part of a built-in workload that its file writes. */
+export type WorkloadParts = Omit<Workload<never>, "name" | "options">;
+
+export interface WorkloadDefinition<Shape extends Options> {
+  /** What clients do, and which violations that finds. `kvtest run --workload` prints both. */
+  readonly operations: string;
+  readonly finds: string;
+  readonly options: Shape;
+  /** Rejects options that are valid only one by one. */
+  findProblems?(options: Values<Shape>): readonly string[];
+  /** Without a `check`, its checker has the same name and no options. */
+  create(options: Values<Shape>): WorkloadParts;
+}
+
+export type WorkloadPreset<Shape extends Options = Options> = Preset<Shape, Workload<never>> &
+  Pick<WorkloadDefinition<Shape>, "operations" | "finds" | "findProblems">;
+
+export function defineWorkload<Shape extends Options>(
+  name: CheckableWorkload["name"],
+  { options: shape, create, ...about }: WorkloadDefinition<Shape>,
+): WorkloadPreset<Shape> {
+  const preset = createPreset(name, shape, (values): Workload<never> => {
+    // Schemas of workloads return JSON.
+    const options = Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined)) as JsonObject;
+    const description = Object.entries(options).map(
+      ([option, value]) => `${toKebabCase(option).replaceAll("-", " ")} ${formatValue(value)}`,
+    );
+    const check = { name } as CheckableWorkload; // see `create`
+    return { name, options, description, check, ...create(values) };
+  });
+  return Object.assign(preset, about);
+}

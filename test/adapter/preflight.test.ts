@@ -3,14 +3,14 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
 import type { ReachableCluster } from "../../src/adapter/check-definition.js";
-import { connectClients } from "../../src/adapter/database.js";
-import type { RunFlags } from "../../src/config/flags.js";
+import { connectClients, type DefinedDatabase } from "../../src/adapter/database.js";
+import { requireDatabase } from "../../src/config/load.js";
+import type { GivenOptions } from "../../src/config/options.js";
+import { requirePlan, withOptions } from "../../src/config/plan.js";
+import type { StartContext } from "../../src/core/database.js";
+import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import { UsageError } from "../../src/core/usage-error.js";
-import type { StartContext } from "../../src/run/database.js";
-import { SILENT_OBSERVER } from "../../src/run/observer.js";
 import { run } from "../../src/run/run.js";
-import { requireSource } from "../../src/spec/database.js";
-import { resolveTest } from "../../src/spec/run-test.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 import { type Reply, type Request, serve, serveInMemory } from "./http-store.js";
@@ -70,7 +70,7 @@ async function createProject(store: Store, open: typeof serveInMemory | typeof s
 }
 
 /** A whole run in virtual time, from the file of the definition to the verdict. */
-async function runStore(store: Store, flags: RunFlags = {}) {
+async function runStore(store: Store, flags: GivenOptions = {}) {
   const { dir, nodes } = await createProject(store, serveInMemory);
   const time = new VirtualTime();
   const cluster: ReachableCluster = {
@@ -83,21 +83,21 @@ async function runStore(store: Store, flags: RunFlags = {}) {
     killNow: () => undefined,
     stop: async () => undefined,
   };
-  const source = await requireSource(join(dir, "db.yaml"));
-  const resolved = resolveTest(source, { timeLimit: "1", rate: "100", seed: "1", ...flags });
-  const { database } = resolved.code;
-  const chosen = { ...source.database, ...database.programs!, isBuiltIn: false, settings: null };
-  const start = (context: StartContext) => time.advanceUntil(connectClients(cluster, { chosen, cwd: dir }, context));
+  const loaded = await requireDatabase(join(dir, "db.yaml"));
+  const planned = requirePlan(withOptions(loaded, { timeLimit: "1", rate: "100", seed: "1", ...flags }));
+  const database = planned.database as DefinedDatabase;
+  const start = (context: StartContext) => time.advanceUntil(connectClients(cluster, database.chosen, context));
   const warnings: string[] = [];
-  const result = await run({
-    ...resolved,
-    code: { database: { ...database, start } },
-    out: dir,
-    version: "0",
-    command: "",
-    signal: new AbortController().signal,
-    observer: { ...SILENT_OBSERVER, warning: (text) => void warnings.push(text) },
-  });
+  const result = await run(
+    { ...planned, database: { ...database, start } },
+    {
+      out: dir,
+      allowVacuous: flags["allowVacuous"] === true,
+      command: "",
+      signal: new AbortController().signal,
+      observer: { ...SILENT_OBSERVER, warning: (text) => void warnings.push(text) },
+    },
+  );
   const history = readFileSync(join(result.dir, "history.jsonl"), "utf8");
   return { status: result.verdict.status, warnings: warnings.join("\n"), history };
 }

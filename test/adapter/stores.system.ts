@@ -27,7 +27,7 @@ test.runIf(HAS_NAMESPACES)("a typo is refused, although empty reads would satisf
 });
 
 test.runIf(HAS_NAMESPACES)("a follower that never gets what it missed has diverged", async () => {
-  const faults = ["--faults", "at 0.5s isolate n3 for 2s", "--ops-per-key", "10"];
+  const faults = ["--faults", "at 0.5s isolate n3 for 2s", "--set", "workload.ops-per-key=10"];
   const { exitCode, stdout, stderr } = await runStore("no-catch-up", faults);
   expect([exitCode, stdout], stderr).toEqual([1, expect.stringMatching(/disagree|diverge/)]);
 });

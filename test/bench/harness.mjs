@@ -7,19 +7,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { startReferenceCluster } from "../../dist/src/reference/cluster.js";
 import { RegisterClient } from "../../dist/src/reference/register-client.js";
-import { parseRunFlags } from "../../dist/src/config/flags.js";
+import { configureStore } from "../../dist/src/reference/settings.js";
 import { timeLimit } from "../../dist/src/workload/bounds.js";
 import { ClientThreads, interpret } from "../../dist/src/run/interpreter.js";
 import { HistoryWriter } from "../../dist/src/run/history-writer.js";
-import { createWorkload } from "../../dist/src/workload/workload.js";
+import { workloads } from "../../dist/src/workload/presets.js";
 
 const [rounds = 5, roundMs = 3_000] = process.argv.slice(2).map(Number);
 const KEYS = 10;
 const VALUES = 5;
-const flags = { mode: "quorum", readQuorum: "2", writeQuorum: "2", readRepair: false, keys: `${KEYS}`, rate: "max" };
-const parsed = parseRunFlags(flags, 1);
-if (parsed.ok === false) throw new Error(parsed.problems.join("\n"));
-const { nodes, protocol, workload } = parsed.value;
+const { nodes, protocol } = configureStore({ mode: "quorum", readQuorum: 2, writeQuorum: 2, readRepair: false }, {}, []);
+const workload = workloads.register({ keys: KEYS, cas: false });
 
 const below = (n) => Math.floor(Math.random() * n);
 const quantile = (sorted, q) => sorted[Math.min(sorted.length - 1, Math.floor(q * sorted.length))] ?? Number.NaN;
@@ -80,7 +78,7 @@ async function runHarness(cluster, concurrency, dir, round) {
   const history = new HistoryWriter(join(dir, `history-${concurrency}-${round}.jsonl`));
   const latencies = [];
   const startTimes = new Map();
-  const { main } = createWorkload(workload, { seed: round, concurrency });
+  const main = workload.generator({ seed: round, concurrency });
   const recordLatencies = (generator) => ({
     next(context) {
       const step = generator.next(context);

@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CLIENTS, openLinks } from "../../dist/nemesis/index.js";
 import { startReferenceCluster } from "../../dist/src/reference/cluster.js";
-import { parseClusterFlags } from "../../dist/src/config/flags.js";
+import { configureStore } from "../../dist/src/reference/settings.js";
 
 const [roundMs = 2_000, rounds = 5] = process.argv.slice(2).map(Number);
 const KEYS = 10;
@@ -92,9 +92,9 @@ async function compareAt(title, targets, clients, rate) {
 }
 
 async function measureReferenceStore(flags, clientCounts) {
-  const parsed = parseClusterFlags(flags, 1);
-  if (parsed.ok === false) throw new Error(parsed.problems.join("\n"));
-  const { nodes, protocol } = parsed.value;
+  const problems = [];
+  const { nodes, protocol } = configureStore(flags, {}, problems);
+  if (problems.length > 0) throw new Error(problems.join("\n"));
   const clusters = {};
   const targets = {};
   try {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { type PlantedBug, PLANTED_BUGS } from "../../src/replica/protocol/planted-bugs.js";
-import { parseRunFlags } from "../../src/config/flags.js";
 import { parseFlagText } from "../replica/hunt/hunt.js";
 import { kvtestHere } from "./kvtest.js";
+import { listProblems } from "../config/plan-test.js";
 
 test("every planted bug is listed with what it breaks and a command that shows it", async () => {
   const { stdout } = await kvtestHere(["run", "--bug"]);
@@ -25,6 +25,6 @@ test("the flags listed for every planted bug are valid", () => {
   const all: readonly PlantedBug[] = PLANTED_BUGS;
   for (const { name, mode, workload, nemesis, flags = "" } of all) {
     const flagValues = { ...parseFlagText(flags), mode, bug: name, workload, nemesis };
-    expect(parseRunFlags(flagValues, 1), name).toMatchObject({ ok: true });
+    expect(listProblems(flagValues), name).toEqual([]);
   }
 });

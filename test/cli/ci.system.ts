@@ -72,7 +72,7 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
     // The run directory can be checked again.
     const again = await kvtestHere(["check", "runs/latest"], dir);
     expect(again.exitCode).toBe(1);
-    const page = readdirSync(join(dir, "runs")).find((name) => name.includes("-external-")) ?? "";
+    const page = readdirSync(join(dir, "runs")).find((name) => name.includes("-notes-")) ?? "";
     expect(readFileSync(join(dir, "runs", page, "report.html"), "utf8")).toMatch(/[">]notes["<]/);
   });
 

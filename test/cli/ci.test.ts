@@ -32,8 +32,8 @@ test("a suite can read faults from a file and set their parameters", async () =>
 run: { simulate: true, nodes: 2, time-limit: 2s, rate: 100, allow-vacuous: true }
 tests:
   - { name: by hand, run: { faults: faults.yaml } }
-  - { name: hard, run: { nemesis: delay, fault-param: [delay.latency=7..7, delay.distributions=constant] } }
-  - { name: one, run: { nemesis: delay, fault-param: delay.latency=9..9 } }
+  - { name: hard, run: { nemesis: delay, set: [delay.latency=7..7, delay.distributions=constant] } }
+  - { name: one, run: { nemesis: delay, set: delay.latency=9..9 } }
 `);
   writeFileSync(join(dir, "faults.yaml"), "- at 500ms pause n2 for 500ms\n");
   const { stdout, stderr } = await kvtestHere(["ci", "--json"], dir);
@@ -57,8 +57,8 @@ tests:
 `);
   const { exitCode, stderr } = await kvtestHere(["ci"], dir);
   expect(exitCode).toBe(254);
-  expect(stderr).toContain("no such file: --faults");
-  expect(stderr).toContain("no members: remove: the system cannot change its members");
+  expect(stderr).toMatch(/line 5: tests\[1\].run: --faults .*nowhere.yaml: no such file/);
+  expect(stderr).toContain("line 6: tests[2].run: remove: the system cannot change its members");
   expect(existsSync(join(dir, "runs"))).toBe(false);
 });
 

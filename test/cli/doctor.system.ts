@@ -2,8 +2,8 @@ import { chmodSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "no
 import { delimiter, join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
+import { installCommand, detectPackageManager } from "../../src/cluster/packages.js";
 import type { EnvironmentCheck } from "../../src/doctor/check-environment.js";
-import { installCommand, detectPackageManager } from "../../src/doctor/packages.js";
 import { freshDir, program } from "./kvtest.js";
 
 interface DoctorReport {

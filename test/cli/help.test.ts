@@ -40,18 +40,18 @@ test("run --help shows the options of a mode, of a workload, or all", async () =
     "--set fsync",
   ]);
   expect(await optionsOf("--workload", "bank")).toEqual([
-    "--accounts",
-    "--total",
-    "--max-transfer",
-    "--negative-balances",
+    "--set workload.accounts",
+    "--set workload.total",
+    "--set workload.max-transfer",
+    "--set workload.negative-balances",
   ]);
   const all = await optionsOf("--all");
-  expect(all).toEqual(expect.arrayContaining([...common, "--set heartbeat", "--accounts", "--messages"]));
+  expect(all).toEqual(expect.arrayContaining([...common, "--set heartbeat", "--set workload.accounts", "--messages"]));
 });
 
 async function optionsOf(...args: readonly string[]): Promise<readonly string[]> {
   const { stdout } = await kvtestHere(["run", "--help", ...args]);
-  return [...stdout.matchAll(/^ {2}(?:-\w, )?(--set [\w-]+|--[\w-]+)/gm)].flatMap((match) => match[1] ?? []);
+  return [...stdout.matchAll(/^ {2}(?:-\w, )?(--set [\w.-]+|--[\w-]+)/gm)].flatMap((match) => match[1] ?? []);
 }
 
 test("an unknown command or option exits with 254 and suggests the right one", async () => {

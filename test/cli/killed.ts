@@ -51,7 +51,7 @@ export async function killNemesis(seed: number, n: number): Promise<KilledResult
     kinds.join(","),
   ];
   const when = ["--for", "8s", "--nemesis-interval", "1s", "--schedule", "mix", "--seed", String(n), "--json"];
-  const how = ["--fault-param", "flap.rate=0.5"];
+  const how = ["--set", "flap.rate=0.5"];
   const nemesis = spawn(process.execPath, [program, ...what, ...when, ...how], {
     stdio: "pipe",
   });

@@ -26,9 +26,9 @@ test("beside a suite, run and sweep test its database and say so", async () => {
   );
   const { stderr, stdout } = await kvtest("run --time-limit 1 --rate 50 --seed 1 --quiet".split(" "), dir);
   expect(stderr).toContain("testing the database of kvtest.config.yaml");
-  expect(stdout).toContain("--db kvtest.config.yaml --nodes 1");
+  expect(stdout).toMatch(/reproduce .* --db kvtest.config.yaml/);
   expect(JSON.parse(readLatest("config.json"))).toMatchObject({
-    protocol: { database: "notes" },
+    database: { name: "notes" },
     nodes: ["n1"],
     nemesis: { faults: [] },
   });
@@ -37,7 +37,7 @@ test("beside a suite, run and sweep test its database and say so", async () => {
 
   const reference = await here(`run --db reference --mode raft ${SHORT}`);
   expect(reference.stderr).toBe("");
-  expect(JSON.parse(readLatest("config.json"))).toMatchObject({ protocol: { mode: "raft" } });
+  expect(JSON.parse(readLatest("config.json"))).toMatchObject({ database: { settings: { mode: "raft" } } });
   const swept = await here("sweep --db reference --mode leader --nodes 1 --time-limit 1 --rate 50 --json");
   expect(JSON.parse(swept.stdout)).toMatchObject({ finished: 1 });
 });

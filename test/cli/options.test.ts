@@ -1,10 +1,9 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { RunConfig } from "../../src/config/config.js";
-import { resolveTest } from "../../src/spec/run-test.js";
-import { REFERENCE_SOURCE } from "../../src/spec/test.js";
+import type { RunConfig } from "../../src/core/test-spec.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
+import { planReference } from "../config/plan-test.js";
 
 let dir: string;
 beforeEach(() => {
@@ -29,16 +28,19 @@ test("a repeated list is joined", async () => {
 test.each([
   ["run --nodes 3 --nodes 5", "--nodes 3 contradicts --nodes 5"],
   ["run --duration 3 --time-limit 5", "--time-limit 3 contradicts --time-limit 5"],
-  ["run --cas --no-cas", "--cas contradicts --no-cas"],
+  ["run --set workload.cas=on --set workload.cas=off", "workload.cas has several values"],
   ["run --messages all --messages none", "--messages all contradicts --messages none"],
   ["check a.jsonl --model queue --model lock", "--model queue contradicts --model lock"],
   ["cluster start --mode raft --mode abd", "--mode raft contradicts --mode abd"],
   ["run --db redis --set wait=0 --set wait=1", "wait has several values"],
-  ["run --mix read=1,write=1,read=5", "read has several values"],
+  ["run --set workload.mix=read:1,write:1,read:5", "invalid value for --set workload.mix"],
   ["run --nemesis-interval 1", "--nemesis-interval 1 requires --nemesis"],
-  ["run --datacenters a=2,b=1 --nemesis kill --between a,b", "--between a,b requires --nemesis partition"],
+  [
+    "run --datacenters a=2,b=1 --nemesis kill --set partition.between=a,b",
+    "--set partition.between=a,b requires --nemesis partition",
+  ],
   ["run --datacenters a=2,b=1 --wan-jitter 5", "--wan-jitter 5 requires --wan-delay"],
-  ["run --mode abd --cas", "--cas cannot be combined with --mode abd"],
+  ["run --mode abd --set workload.cas=on", "workload.cas=on: --mode abd has no compare-and-set"],
   ["run --workload bank --fail-fast", "--fail-fast has no effect with --workload bank"],
   ["sweep --simulate --db-bin /opt", "--db-bin /opt requires --db"],
   ["sweep --resume x --nodes 3", "--nodes has no effect with --resume"],
@@ -63,10 +65,10 @@ test.each([
 });
 
 test("the database of a suite keeps its settings, and several databases are not guessed between", async () => {
-  writeSuite("run: { db: redis, set: [wait=7] }\ntests: [{ name: a }]");
-  expect((await here("run")).stderr).toContain('invalid value for --set: "wait=7"');
+  writeSuite("database: redis\nrun: { set: [wait=7] }\ntests: [{ name: a }]");
+  expect((await here("run")).stderr).toContain('invalid value for --set wait: "7"');
   expect((await here("sweep --set wait=0,1 --list")).stdout).toBe("set wait=0\nset wait=1");
-  writeSuite("tests: [{ name: a, run: { db: redis } }, { name: b, run: { db: etcd } }]");
+  writeSuite("tests: [{ name: a, database: redis }, { name: b, database: etcd }]");
   expect((await here("run")).stderr).toContain("its tests use different databases");
 });
 
@@ -98,7 +100,7 @@ test("a suite and the command line expect the same things", async () => {
   const { results } = JSON.parse((await here("ci --seed 1 --json")).stdout) as { results: readonly object[] };
   expect(results).toMatchObject([{ outcome: "pass" }, { outcome: "fail" }]);
   const { workload, claims } = JSON.parse(readLatest("config.json")) as RunConfig;
-  const same = resolveTest(REFERENCE_SOURCE, {
+  const same = planReference({
     workload: "list-append",
     isolation: "read-committed",
     expect: "serializable,converges",

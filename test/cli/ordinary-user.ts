@@ -20,23 +20,16 @@ const DENY = [
   "sh",
 ];
 
-/** `dir`: the working directory and home, which is given to the user. The process number is that of kvtest. */
+/** `dir`: the working directory and home, which is given to the user. The process number is that of kvtest, or of another `main`. */
 export function kvtestAsUser(
   args: readonly string[],
   dir: string,
-  { deniesNamespaces = false } = {},
+  { deniesNamespaces = false, main = program } = {},
 ): RunningCommand & { readonly pid: number } {
   const asUser = prepareWithoutRoot(dir, repoRoot);
   chmodSync(dir, 0o755);
   const env = ["env", "-i", "-C", dir, `HOME=${dir}`, `PATH=${dirname(process.execPath)}:/usr/bin:/bin`];
-  const [command, ...words] = [
-    ...asUser,
-    ...env,
-    ...(deniesNamespaces ? DENY : []),
-    process.execPath,
-    program,
-    ...args,
-  ];
+  const [command, ...words] = [...asUser, ...env, ...(deniesNamespaces ? DENY : []), process.execPath, main, ...args];
   // As in `kvtest`.
   return execa(command!, words, { reject: false, cwd: repoRoot }) as unknown as ReturnType<typeof kvtestAsUser>;
 }

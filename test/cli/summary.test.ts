@@ -1,9 +1,8 @@
 import { expect, test } from "vitest";
+import type { History } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { eventsOfPicture } from "../../checker/history/picture.js";
-import { judgeHistory } from "../../checker/judge.js";
-import type { History } from "../../checker/history/operation.js";
-import type { RunVerdict } from "../../checker/judge.js";
+import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { formatSummary } from "../../src/cli/summary.js";
 import { describeViolations } from "../../src/report/violations.js";
 import { brokenRun, hostileTransactions, ringRun } from "../report/transactions.js";

@@ -83,7 +83,16 @@ test("a schedule with nodes outside of the run is rejected", async () => {
 });
 
 test("the suite of a run is suggested, and its code runs only if the user passes --suite", async () => {
-  const dir = forgeRun("config.json", { protocol: { mode: "external", database: "x" }, simulated: undefined });
+  const database = {
+    name: "x",
+    isBuiltIn: false,
+    version: null,
+    settings: {},
+    description: [],
+    logs: "none",
+    hasOwnClient: false,
+  };
+  const dir = forgeRun("config.json", { database, simulated: undefined });
   const evil = join(dir, "evil.mjs");
   const ran = join(dir, "code-ran.txt");
   writeFileSync(

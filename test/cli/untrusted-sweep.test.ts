@@ -24,7 +24,7 @@ test.each<[object, string]>([
   [{ db: "redis", dbImage: "stranger/redis" }, "--db-image stranger/redis"],
   [{ hosts: "a,b" }, "--hosts a+b"],
   [{ via: "./program" }, "--via ./program"],
-  [{ db: "db.yaml", set: "RUN=./program" }, "--db db.yaml --set RUN=./program"],
+  [{ db: "db.yaml", "set RUN": "./program" }, "--db db.yaml --set RUN=./program"],
   [{ db: "db.yaml", isolation: "./program" }, "--db db.yaml --isolation ./program"],
 ])("a plan with %j is refused unless the user adds %s", async (fixed, added) => {
   const hints = [...(await resume(fixed)).matchAll(/to allow it, add (.*)/g)].map(([, args]) => args);
@@ -39,12 +39,12 @@ test("naming one program does not allow another", async () => {
 });
 
 test("a setting of the reference store cannot bring one of a definition along", async () => {
-  const stderr = await resume({ db: "db.yaml", electionTimeout: "1,RUN=./program" }, ["--db", "db.yaml"]);
-  expect(stderr).toMatch(/^ +--(?:set )?election-timeout/m);
+  const stderr = await resume({ db: "db.yaml", "set election-timeout": "1,RUN=./program" }, ["--db", "db.yaml"]);
+  expect(stderr).toMatch(/can run a program; to allow it, add --set .?election-timeout/);
 });
 
 test("the value of a switch cannot be another option", async () => {
   expect(await resume({ db: "redis", allowVacuous: "--db-bin=runs/bin" })).toContain(
-    '--allow-vacuous has the value "--db-bin=runs/bin"',
+    'invalid value for --allow-vacuous: "--db-bin=runs/bin"',
   );
 });

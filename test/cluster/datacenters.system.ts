@@ -12,7 +12,16 @@ const mediansOf = (figures: RunFigures["read"]): readonly number[] =>
 
 test("real processes in two data centres are as far apart as configured", async () => {
   const out = freshDir();
-  const flags = ["--mode", "quorum", "--datacenters", "eu=2,us=1", "--wan-delay", "eu-us=200", "--no-cas"];
+  const flags = [
+    "--mode",
+    "quorum",
+    "--datacenters",
+    "eu=2,us=1",
+    "--wan-delay",
+    "eu-us=200",
+    "--set",
+    "workload.cas=off",
+  ];
   const load = ["--time-limit", "3", "--rate", "50", "--timeout", "3000", "--set", "quorum-timeout=2000"];
   const { exitCode, stdout } = await repeatUntil(
     isDecided,

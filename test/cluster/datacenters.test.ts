@@ -2,33 +2,25 @@
 
 import { expect, test } from "vitest";
 import { listCutLinks } from "../../nemesis/schedule/grudge.js";
-import { datacenterOf, homeOfThread } from "../../src/config/datacenters.js";
-import { parseRunFlags, type RunFlags } from "../../src/config/flags.js";
+import { datacenterOf, homeOfThread } from "../../src/core/datacenters.js";
 import { measureRun, type RunFigures } from "../../src/experiment/figures.js";
-import { drawFaultSchedule } from "../../src/spec/fault-schedule.js";
-import { simulateRun } from "../../src/reference/simulate.js";
+import { runTest } from "../../src/config/run-test.js";
+import { planReference } from "../config/plan-test.js";
 
 const PLACED = { datacenters: "eu=3,us=3,asia=1", wanDelay: "eu-us=80,eu-asia=160,us-asia=120" } as const;
 
-function plan(flags: RunFlags, seed: number) {
-  const parsed = parseRunFlags({ simulate: true, timeLimit: "2", workload: "unique-register", ...flags }, seed);
-  if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-  const drawn = drawFaultSchedule(parsed.value);
-  if (!drawn.ok) throw new Error(drawn.problems.join("; "));
-  return { test: parsed.value, schedule: drawn.value };
-}
+const plan = (options: object, seed: number) =>
+  planReference({ simulate: true, allowVacuous: true, timeLimit: "2", workload: "unique-register", ...options }, seed);
 
-async function simulateFlags(flags: RunFlags): Promise<RunFigures> {
-  const { test: config, schedule: faults } = plan(flags, 1);
-  return measureRun({ config, ...(await simulateRun(config, faults, { allowVacuous: true })) });
-}
+const simulateFlags = async (options: object): Promise<RunFigures> =>
+  measureRun(await runTest(plan(options, 1), { out: null }));
 
 const mediansOf = (figures: RunFigures["read"]): readonly number[] =>
   figures!.datacenters.map(({ latency }) => latency!.p50.ms);
 
 test("a consistency level decides which data centres an operation waits for", async () => {
   const run = (consistencyLevel: string) =>
-    simulateFlags({ ...PLACED, mode: "quorum", cas: false, wanJitter: "0", consistencyLevel });
+    simulateFlags({ ...PLACED, mode: "quorum", wanJitter: "0", set: { "workload.cas": false, consistencyLevel } });
   const medians: { [level: string]: readonly number[] } = {};
   for (const level of ["LOCAL_QUORUM", "QUORUM", "EACH_QUORUM"]) {
     const { read, stale } = await run(level);
@@ -49,11 +41,18 @@ test("clients reach a leader in another data centre over the same links as its n
   const { read } = await simulateFlags({ ...PLACED, mode: "leader", writeQuorum: "0", wanJitter: "0" });
   expect(mediansOf(read).map((ms) => Math.round(ms / 20) * 20)).toEqual([0, 80, 160]);
   // The leader is in eu, so only clients in us get no reply while eu and us are partitioned.
-  const { test: config, schedule: faults } = plan(
-    { ...PLACED, nemesis: "partition", between: "eu,us", writeQuorum: "0", timeLimit: "5", timeout: "400" },
+  const planned = plan(
+    {
+      ...PLACED,
+      nemesis: "partition",
+      set: { "partition.between": "eu,us" },
+      writeQuorum: "0",
+      timeLimit: "5",
+      timeout: "400",
+    },
     1,
   );
-  const { history } = await simulateRun(config, faults, { allowVacuous: true });
+  const { config, history } = await runTest(planned, { out: null });
   const unanswered = history.operations.filter(({ f, type }) => f !== "cas" && type !== "ok");
   const homes = unanswered.map(({ process }) => homeOfThread(config.nodes, process % config.concurrency));
   expect(new Set(homes.map((home) => datacenterOf(config.datacenters!, home)))).toEqual(new Set(["us"]));
@@ -62,9 +61,9 @@ test("clients reach a leader in another data centre over the same links as its n
 test("partitions separate all data centres or the chosen two, and kills hit a whole data centre", () => {
   const groups = [["n1", "n2", "n3"], ["n4", "n5", "n6"], ["n7"]];
   const placeOf = (node: string): number => groups.findIndex((group) => group.includes(node));
-  const faultsOf = (flags: RunFlags) =>
+  const faultsOf = (flags: object) =>
     Array.from({ length: 10 }, (_, seed) => plan({ ...PLACED, ...flags }, seed).schedule.faults).flat();
-  const cuts = (flags: RunFlags): readonly string[] => {
+  const cuts = (flags: object): readonly string[] => {
     const pairs = faultsOf({ nemesis: "partition", ...flags }).flatMap(({ fault }) =>
       fault.f === "partition" && typeof fault.grudge === "object"
         ? listCutLinks(fault.grudge).map(({ from, to }) =>
@@ -78,7 +77,7 @@ test("partitions separate all data centres or the chosen two, and kills hit a wh
     return [...new Set(pairs)].toSorted();
   };
   expect(cuts({})).toEqual(["0-1", "0-2", "1-2"]);
-  expect(cuts({ between: "eu,us" })).toEqual(["0-1"]);
+  expect(cuts({ set: { "partition.between": "eu,us" } })).toEqual(["0-1"]);
   const killed = faultsOf({ nemesis: "kill", target: "datacenter" }).map(({ fault }) => "who" in fault && fault.who);
   expect(new Set(killed.map(String))).toEqual(new Set(groups.map(String)));
 });

@@ -7,14 +7,14 @@ import { afterEach, expect, test } from "vitest";
 import type { Fault } from "../../nemesis/fault.js";
 import { createInjector } from "../../nemesis/inject/injector.js";
 import type { InjectionResult } from "../../nemesis/system.js";
-import { describeTestSupport } from "../../src/spec/fault-schedule.js";
+import { startExternalCluster } from "../../src/adapter/cluster.js";
 import { Cluster } from "../../src/cluster/cluster.js";
+import type { NodeSpec } from "../../src/definition/database.js";
 import { startReferenceCluster } from "../../src/reference/cluster.js";
 import type { Json, ProtocolConfig } from "../../src/replica/protocol/wire.js";
-import type { NodeSpec } from "../../src/definition/database.js";
 import { until } from "../cli/kvtest.js";
 import { leaderConfig, quorumConfig, raftConfig } from "../replica/protocol/single-node.js";
-import { startExternalCluster } from "../../src/adapter/cluster.js";
+import { planReference } from "../config/plan-test.js";
 
 const started: { cluster: Cluster; dir: string }[] = [];
 afterEach(async () => {
@@ -96,15 +96,16 @@ test("a follower can be promoted in leader mode with failover", async () => {
 });
 
 test("a mode supports only the membership faults that it can execute", () => {
-  const nodes = ["n1", "n2", "n3", "n4"];
-  const listAdminFaults = (protocol: ProtocolConfig): string[] =>
-    describeTestSupport({ nodes, protocol }).kinds.filter((kind) => ["remove", "add", "promote"].includes(kind));
-  expect(listAdminFaults(quorumConfig({ replicas: 3 }))).toEqual(["remove", "add"]);
-  expect(listAdminFaults(quorumConfig({ replicas: 4 }))).toEqual([]);
-  expect(listAdminFaults(quorumConfig())).toEqual([]);
-  expect(listAdminFaults(raftConfig())).toEqual(["remove", "add"]);
-  expect(listAdminFaults(leaderConfig())).toEqual([]);
-  expect(listAdminFaults(leaderConfig({ failover: "manual" }))).toEqual(["promote"]);
+  const listAdminFaults = (set: object): string[] =>
+    planReference({ nodes: 4, set }).database.support.faults.kinds.filter((kind) =>
+      ["remove", "add", "promote"].includes(kind),
+    );
+  expect(listAdminFaults({ mode: "quorum", replicas: 3 })).toEqual(["remove", "add"]);
+  expect(listAdminFaults({ mode: "quorum", replicas: 4 })).toEqual([]);
+  expect(listAdminFaults({ mode: "quorum" })).toEqual([]);
+  expect(listAdminFaults({ mode: "raft" })).toEqual(["remove", "add"]);
+  expect(listAdminFaults({})).toEqual([]);
+  expect(listAdminFaults({ failover: "manual" })).toEqual(["promote"]);
 });
 
 /** Nodes that only listen. `onAdd` is called while one joins. */

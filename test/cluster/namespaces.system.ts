@@ -74,7 +74,7 @@ test.runIf(can)("kvtest run --network namespaces ends in a verdict, and an unsup
   const { exitCode, stdout, stderr } = ended;
   expect(exitCode, stderr + stdout).toBe(0);
   expect(listProcesses(out)).toEqual([]);
-  const refused = await kvtestHere([...flags, "--nemesis", "packet", "--fault-param", "packet.reorder=0.5"]);
+  const refused = await kvtestHere([...flags, "--nemesis", "packet", "--set", "packet.reorder=0.5"]);
   expect(refused.exitCode).toBe(254);
   expect(refused.stderr).toContain("unsupported packet effect: reorder");
   rmSync(out, { recursive: true });

@@ -4,13 +4,14 @@ import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { findComposeFile, listServices, translateCompose } from "../../src/adapter/compose.js";
 import type { DatabaseDefinition } from "../../src/definition/database.js";
 import { readDockerfile } from "../../src/definition/dockerfile.js";
 import { findNodeAt, resolveLaunchCommand } from "../../src/definition/nodes.js";
 import { expandVariables } from "../../src/definition/variables.js";
-import { findComposeFile, listServices, translateCompose } from "../../src/config/compose.js";
-import { configureDatabase, parseTestFlags } from "../../src/config/external-test.js";
-import type { RunFlags } from "../../src/config/flags.js";
+import { createDatabase, type DefinedDatabase } from "../../src/adapter/database.js";
+import { normalizeOptions } from "../../src/config/options.js";
+import { planTest } from "../../src/config/plan.js";
 
 function createFolder(files: { readonly [path: string]: string }): string {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-test-"));
@@ -27,12 +28,13 @@ const translate = (services: string, files = {}) =>
 const HTTP = { read: { path: "/{key}" }, write: { path: "/{key}" } };
 
 /** The problems, or the definition with its test. */
-function plan(written: object, flags: RunFlags = {}, cwd = createFolder({})) {
-  const database = { name: "db", http: HTTP, ...written } as DatabaseDefinition;
-  const chosen = configureDatabase({ database, isBuiltIn: false, cwd }, flags);
-  if (!chosen.ok) return { problems: chosen.problems };
-  const parsed = parseTestFlags(flags, chosen.value, 1);
-  return parsed.ok ? { ...chosen.value, test: parsed.value, problems: [] } : { problems: parsed.problems };
+function plan(written: object, flags: object = {}, cwd = createFolder({})) {
+  const definition = { name: "db", http: HTTP, ...written } as DatabaseDefinition;
+  const database = createDatabase({ definition, isBuiltIn: false, cwd }, "db");
+  const options = normalizeOptions(flags, (problem) => expect.fail(problem));
+  const planned = planTest({ database, faults: [], checkers: [], options, origin: null }, 1);
+  if (!planned.ok) return { problems: planned.problems };
+  return { ...(planned.value.database as DefinedDatabase).chosen, test: planned.value.test, problems: [] };
 }
 
 test.each([
@@ -208,7 +210,7 @@ describe("a setting", () => {
   });
 
   const start = { command: "kv" };
-  test.each<[object, RunFlags, string]>([
+  test.each<[object, object, string]>([
     [
       { compose: "compose.yaml" },
       { set: ["QUORUN=2"] },

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Limit, parseExpectation } from "../../src/config/expectation.js";
+import { type Limit, parseExpectation } from "../../src/core/expectation.js";
 
 const limitOf = (text: string): Limit => {
   const parsed = parseExpectation(text);

@@ -1,10 +1,13 @@
 import { expect, test } from "vitest";
-import { parseRunFlags } from "../../src/config/flags.js";
-import { duration, type OptionType, parseValue, PERCENT, TIME_RANGE } from "../../src/config/option.js";
-import { MODES } from "../../src/config/modes.js";
-import { readRunOptions, RUN_OPTIONS } from "../../src/config/run-options.js";
+import type * as z from "zod";
+import { normalizeOptions, TEST_OPTIONS } from "../../src/config/options.js";
+import { duration, type Options, parseValue, PERCENT, readMeta, timeRange } from "../../src/option.js";
+import { MODES } from "../../src/reference/modes/modes.js";
+import { WORKLOADS } from "../../src/workload/presets.js";
+import { listProblems, planReference } from "./plan-test.js";
+import { planStore } from "./store-of.js";
 
-function parse(type: OptionType, text: string): unknown {
+function parse(type: z.ZodType, text: string): unknown {
   const problems: string[] = [];
   const value = parseValue("--x", text, type, problems);
   return problems.length === 0 ? value : "invalid";
@@ -29,43 +32,39 @@ test("every duration accepts units", () => {
     "invalid",
     ...invalid,
   ]);
-  expect(["5", "0.1..20", "200ms..2s", "1..2s", "2..1", "1..2..3"].map((text) => parse(TIME_RANGE, text))).toEqual([
-    [5, 5],
-    [0.1, 20],
-    [200, 2000],
-    [1000, 2000],
-    "invalid",
-    "invalid",
-  ]);
+  expect(
+    ["5", "0.1..20", "200ms..2s", "1..2s", "2..1", "1..2..3"].map((text) =>
+      parse(timeRange({ min: 0, max: 60_000 }), text),
+    ),
+  ).toEqual([[5, 5], [0.1, 20], [200, 2000], [1000, 2000], "invalid", "invalid"]);
   expect(["5", "5 %", "%", "101"].map((text) => parse(PERCENT, text))).toEqual([0.05, 0.05, "invalid", "invalid"]);
 });
 
 test("every default is a valid value", () => {
-  for (const specs of [RUN_OPTIONS, ...Object.values(MODES).map(({ settings }) => settings)])
-    for (const [name, spec] of Object.entries(specs))
-      if (spec.default !== undefined) expect(parse(spec.type, spec.default), name).not.toBe("invalid");
+  const all: readonly Options[] = [
+    TEST_OPTIONS,
+    ...Object.values(MODES).map(({ settings }) => settings),
+    ...[...WORKLOADS.values()].map(({ options }) => options),
+  ];
+  for (const [name, schema] of all.flatMap((options) => Object.entries(options)))
+    expect(schema.safeParse(readMeta(schema).default).success, name).toBe(true);
 });
 
 test("--set configures the reference store, also where a setting has a flag", () => {
-  expect(
-    parseRunFlags({ set: ["mode=raft,pre-vote=off", "election-timeout=1..2s", "fsync=off"], timeout: "2s" }, 1),
-  ).toMatchObject({
-    value: {
-      protocol: { mode: "raft", preVote: false, electionTimeoutMs: [1000, 2000] },
-      fsync: false,
-      timeoutMs: 2000,
-    },
+  const options = { set: ["mode=raft,pre-vote=off", "election-timeout=1..2s", "fsync=off"], timeout: "2s" };
+  expect(planStore(options)).toMatchObject({
+    protocol: { mode: "raft", preVote: false, electionTimeoutMs: [1000, 2000] },
+    fsync: false,
   });
-  expect(parseRunFlags({ mode: "abd", set: ["mode=raft", "wait=1", "replicas=3"] }, 1)).toMatchObject({
-    problems: [
-      "--set mode=raft contradicts --mode abd (expected one of them)",
-      expect.stringMatching(/^invalid value for --set: "wait=1" .*other databases need --db/),
-      "--set replicas=3 requires --mode quorum",
-    ],
-  });
+  expect(planReference(options).test.timeoutMs).toBe(2000);
+  expect(listProblems({ mode: "abd", set: ["mode=raft", "wait=1", "replicas=3"] })).toEqual([
+    "--set mode=raft contradicts --mode abd (expected one of them)",
+    expect.stringMatching(/^invalid value for --set: "wait=1" .*other databases need --db/),
+    "--set replicas=3 requires --mode quorum",
+  ]);
 });
 
-test("options from a program or a suite become those of the command line, or problems", () => {
+test("options from a program or a suite get their names in camel case, or are problems", () => {
   const problems: string[] = [];
   const given = {
     nodes: 3,
@@ -76,15 +75,14 @@ test("options from a program or a suite become those of the command line, or pro
     simulate: "yes",
     nodez: 1,
   };
-  expect(readRunOptions(given, (name, problem) => problems.push(`${name}: ${problem}`))).toEqual({
-    nodes: "3",
+  expect(normalizeOptions(given, (problem) => problems.push(problem))).toEqual({
+    nodes: 3,
     timeLimit: "2s",
-    concurrency: "4",
-    nemesis: "kill,pause",
-    set: ["fsync=false"],
+    concurrency: 4,
+    nemesis: ["kill", "pause"],
+    set: { fsync: false },
+    simulate: "yes",
   });
-  expect(problems).toEqual([
-    "simulate: expected true or false",
-    expect.stringMatching(/^nodez: unknown option \(expected one of workload, /),
-  ]);
+  expect(problems).toEqual([expect.stringMatching(/^nodez: unknown option \(expected one of workload, /)]);
+  expect(listProblems({ simulate: "yes" })).toEqual(['invalid value for --simulate: "yes" (expected true or false)']);
 });

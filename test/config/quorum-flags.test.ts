@@ -1,16 +1,15 @@
 import { expect, test } from "vitest";
-import { parseConfigFile } from "../../src/config/file.js";
-import { parseRunFlags, type RunFlags } from "../../src/config/flags.js";
 import { describeProtocol } from "../../src/reference/database.js";
 import { parseNodeConfig } from "../../src/replica/config.js";
+import { parseConfigFile } from "../../src/run/config-file.js";
+import { listProblems, planReference } from "./plan-test.js";
+import { addHeader, planStore } from "./store-of.js";
+import { configureStore } from "../../src/reference/settings.js";
 
-const quorum = (flags: RunFlags) => parseRunFlags({ mode: "quorum", ...flags }, 1);
-const problemsOf = (flags: RunFlags): readonly string[] => {
-  const parsed = quorum(flags);
-  return parsed.ok ? [] : parsed.problems;
-};
+const quorum = (set: object) => planStore({ mode: "quorum", set });
+const problemsOf = (set: object, mode = "quorum") => listProblems({ mode, set });
 
-const ALL: RunFlags = {
+const ALL = {
   replicas: "3",
   virtualNodes: "8",
   versioning: "vector-clock",
@@ -25,9 +24,8 @@ const ALL: RunFlags = {
 };
 
 test("the optional parts are off by default", () => {
-  expect(quorum({})).toMatchObject({ ok: true });
   const parsed = quorum({});
-  expect(parsed.ok && parsed.value.protocol).toEqual({
+  expect(parsed.protocol).toEqual({
     mode: "quorum",
     readQuorum: 3,
     writeQuorum: 3,
@@ -40,7 +38,7 @@ test("the optional parts are off by default", () => {
 
 test("every optional part has a flag, and quorums refer to the N replicas of a key", () => {
   const parsed = quorum(ALL);
-  expect(parsed.ok && parsed.value.protocol).toEqual({
+  expect(parsed.protocol).toEqual({
     mode: "quorum",
     readQuorum: 2,
     writeQuorum: 2,
@@ -62,9 +60,8 @@ test("every optional part has a flag, and quorums refer to the N replicas of a k
 });
 
 test("nodes, config.json and the report accept the parsed configuration", () => {
-  const parsed = quorum({ ...ALL, deleteRate: "0.3" });
-  if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-  const { protocol } = parsed.value;
+  const set = { ...ALL, "workload.delete-rate": 0.3 };
+  const { protocol } = quorum(set);
   const peers = ["n2", "n3", "n4", "n5"].map((name) => ({ name, host: "127.0.0.1", port: 1024 }));
   const node = {
     name: "n1",
@@ -78,8 +75,8 @@ test("nodes, config.json and the report accept the parsed configuration", () => 
     protocol,
   };
   expect(parseNodeConfig(JSON.stringify(node))).toMatchObject({ ok: true });
-  const run = { format: 1, id: "x", version: "0", startedAt: "", command: "kvtest run", ...parsed.value };
-  expect(parseConfigFile(JSON.stringify(run))).toMatchObject({ ok: true, value: { protocol } });
+  const read = parseConfigFile(JSON.stringify(addHeader(planReference({ mode: "quorum", set }).test)));
+  expect(read.ok && configureStore(read.value.database.settings, read.value, []).protocol).toEqual(protocol);
   expect(describeProtocol(protocol, 5).join("; ").replaceAll(/\s/g, " ")).toBe(
     "leaderless, N = 3 of 5, R = 2, W = 2; vector clocks with siblings; siblings are merged; read repair on; " +
       "sloppy quorum; hinted handoff every 100 ms; anti-entropy every 200 ms; gossip every 50 ms; " +
@@ -99,7 +96,7 @@ test("invalid values are reported with the accepted ones", () => {
     expect(problemsOf({ [flag]: "off" }), flag).toEqual([]);
   }
   expect(problemsOf({ versioning: "vector-clock", siblings: "all", versionsMax: "0" })).toHaveLength(2);
-  expect(problemsOf({ deleteRate: "2" })).toHaveLength(1);
+  expect(problemsOf({ "workload.delete-rate": "2" })).toHaveLength(1);
 });
 
 test("flags without an effect in this combination or mode are rejected", () => {
@@ -110,13 +107,12 @@ test("flags without an effect in this combination or mode are rejected", () => {
   expect(problemsOf({ siblings: "lww", versionsMax: "3" })).toHaveLength(2);
   expect(problemsOf({ tombstones: false, tombstoneGc: "100" })).toHaveLength(1);
   expect(problemsOf({ tombstoneConfirm: false })).toHaveLength(1);
-  expect(problemsOf({ mode: "abd", ...ALL })).toHaveLength(11);
+  expect(problemsOf(ALL, "abd")).toHaveLength(11);
 });
 
 test("a node rejects a quorum larger than the number of replicas", () => {
   const parsed = quorum({ replicas: "3" });
-  if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-  const protocol = { ...parsed.value.protocol, writeQuorum: 4, siblings: "x" };
+  const protocol = { ...parsed.protocol, writeQuorum: 4, siblings: "x" };
   const peers = ["n2", "n3", "n4", "n5"].map((name) => ({ name, host: "127.0.0.1", port: 1024 }));
   const node = {
     name: "n1",

@@ -1,20 +1,21 @@
 import { expect, test } from "vitest";
-import { planTest, readTest } from "../../src/spec/test.js";
+import { loadDatabase } from "../../src/config/load.js";
+import { planTest, withOptions } from "../../src/config/plan.js";
 
 /** The faults after which a violation does not count, for a database with these further fields. */
-function listUnpromised(fields: object, flags: { readonly nodes: string; readonly claim?: string }): unknown {
+async function listUnpromised(fields: object, flags: { readonly nodes: string; readonly expect?: string }) {
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
   const database = { name: "store", start: { command: "store" }, http, ...fields };
-  const source = readTest({ database }, ".");
-  const planned = source.ok ? planTest(source.value, { nemesis: "damage,wipe", ...flags }) : source;
+  const source = await loadDatabase(database, ".");
+  const planned = source.ok ? planTest(withOptions(source.value, { nemesis: "damage,wipe", ...flags })) : source;
   if (!planned.ok) throw new Error(planned.problems.join("; "));
   return planned.value.test.unpromised;
 }
 
-test("a database must survive damage if its definition says so and a majority is left, or if the user expects it", () => {
+test("a database must survive damage if its definition says so and a majority is left, or if the user expects it", async () => {
   const promising = { campaign: { withFaults: ["file-damage"] } };
-  expect(listUnpromised({}, { nodes: "3" })).toEqual(["damage", "wipe"]);
-  expect(listUnpromised(promising, { nodes: "3" })).toEqual(["wipe"]);
-  expect(listUnpromised(promising, { nodes: "2" })).toEqual(["damage", "wipe"]);
-  expect(listUnpromised({}, { nodes: "1", claim: "linearizable" })).toBeUndefined();
+  expect(await listUnpromised({}, { nodes: "3" })).toEqual(["damage", "wipe"]);
+  expect(await listUnpromised(promising, { nodes: "3" })).toEqual(["wipe"]);
+  expect(await listUnpromised(promising, { nodes: "2" })).toEqual(["damage", "wipe"]);
+  expect(await listUnpromised({}, { nodes: "1", expect: "linearizable" })).toBeUndefined();
 });

@@ -1,21 +1,17 @@
 import { expect, test } from "vitest";
-import { parseRunFlags, type RunFlags } from "../../src/config/flags.js";
-import { listWeakSettings } from "../../src/config/modes.js";
+import { planReference } from "./plan-test.js";
 
-const weakOptionsOf = (flags: RunFlags): readonly string[] => {
-  const parsed = parseRunFlags(flags, 1);
-  if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-  return listWeakSettings(parsed.value).map(({ option }) => option);
-};
+const weakOptionsOf = (options: object) =>
+  planReference(options).test.database.weakSettings?.map(({ option }) => option);
 
 test("settings that promise linearizability are not listed", () => {
   for (const flags of [
     {},
     { writeQuorum: "0" },
-    { failover: "fenced" },
+    { set: { failover: "fenced" } },
     { mode: "abd" },
     { mode: "raft" },
-    { mode: "raft", reads: "lease", leaseClockBound: "0.1" },
+    { mode: "raft", set: { reads: "lease", leaseClockBound: "0.1" } },
     { mode: "sequencer" },
   ])
     expect(weakOptionsOf(flags)).toEqual([]);
@@ -27,9 +23,11 @@ test("each weak setting is listed as its command-line option", () => {
     "--read-quorum 1 --write-quorum 1",
   ]);
   expect(weakOptionsOf({ mode: "quorum" })).toEqual(["--mode quorum"]);
-  expect(weakOptionsOf({ mode: "quorum", datacenters: "eu=3,us=3", consistencyLevel: "LOCAL_QUORUM" })).toEqual([
-    "--set consistency-level=LOCAL_QUORUM",
+  expect(
+    weakOptionsOf({ mode: "quorum", datacenters: "eu=3,us=3", set: { consistencyLevel: "LOCAL_QUORUM" } }),
+  ).toEqual(["--set consistency-level=LOCAL_QUORUM"]);
+  expect(weakOptionsOf({ workload: "list-append", isolation: "snapshot-isolation" })).toEqual([
+    "--isolation snapshot-isolation",
   ]);
-  expect(weakOptionsOf({ workload: "list-append", isolation: "snapshot" })).toEqual(["--isolation snapshot"]);
-  expect(weakOptionsOf({ mode: "sequencer", reads: "eventual" })).toEqual(["--set reads=eventual"]);
+  expect(weakOptionsOf({ mode: "sequencer", set: { reads: "eventual" } })).toEqual(["--set reads=eventual"]);
 });

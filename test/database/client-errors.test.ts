@@ -46,9 +46,7 @@ interface Subject {
 const openBuiltIn =
   (name: string, given: { readonly [setting: string]: string } = {}) =>
   (at: Endpoint): DatabaseClient => {
-    const { settings, define } = DATABASES[name]!;
-    const defaults = Object.entries(settings).map(([setting, { values }]) => [setting, values[0]]);
-    const { client } = define({ ...Object.fromEntries(defaults), ...given });
+    const { client } = DATABASES.get(name)!(given);
     if (typeof client !== "function") throw new Error(`${name} has no client`);
     return client(at);
   };

@@ -5,34 +5,29 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
+import { startExternalCluster } from "../../src/adapter/cluster.js";
 import { prepareWithoutRoot } from "../../src/cluster/without-root.js";
-import { configureDatabase } from "../../src/config/external-test.js";
 import { DATABASES } from "../../src/database/catalogue.js";
 import { openPostgresSession } from "../../src/database/postgres-session.js";
 import { RedisConnection } from "../../src/database/redis-connection.js";
 import { freshDir } from "../cli/kvtest.js";
 import { missingFor } from "./installed.js";
-import { startExternalCluster } from "../../src/adapter/cluster.js";
 
-function define(name: string, ...set: string[]) {
-  const chosen = configureDatabase({ database: DATABASES[name]!, isBuiltIn: true }, { set });
-  if (!chosen.ok) throw new Error(chosen.problems.join());
-  return chosen.value.definition;
-}
+const define = (name: string, settings = {}) => DATABASES.get(name)!(settings);
 
 test("every database that kvtest knows is closed", () => {
-  expect(Object.keys(DATABASES).filter((name) => define(name).closed === undefined)).toEqual([]);
+  expect([...DATABASES.keys()].filter((name) => define(name).closed === undefined)).toEqual([]);
 });
 
 for (const [name, set, logIn, refusal] of [
-  ["postgres", [], (port: number) => openPostgresSession({ host: "127.0.0.1", port, password: "guess" }), "password"],
-  ["redis", ["failover=none"], (port: number) => RedisConnection.open(connect(port, "127.0.0.1")), "NOAUTH"],
+  ["postgres", {}, (port: number) => openPostgresSession({ host: "127.0.0.1", port, password: "guess" }), "password"],
+  ["redis", { failover: "none" }, (port: number) => RedisConnection.open(connect(port, "127.0.0.1")), "NOAUTH"],
 ] as const)
   test.skipIf(missingFor(name))(`${name} replicates with a password, and does not run as root`, async () => {
     const dir = join(freshDir(), "my project");
     const cluster = await startExternalCluster({
       nodes: ["n1", "n2"],
-      database: define(name, ...set),
+      database: define(name, set),
       cwd: ".",
       dir,
       seed: 1,

@@ -41,8 +41,8 @@ test("a database that implements only transact is claimed to be strictly seriali
   const { status, claims, dir: folder } = await repeatUntil(isDecided, attempt, 1);
   expect([status, claims]).toEqual(["valid", ["isolation", "survived", "completed", "not-vacuous"]]);
   expect(JSON.parse(readFileSync(join(dir, folder, "config.json"), "utf8"))).toMatchObject({
-    protocol: { mode: "external", database: "ledger", settings: { checks: "on" } },
-    workload: { consistency: ["strict-serializable"] },
+    database: { name: "ledger", settings: { checks: "on" } },
+    workload: { check: { consistency: ["strict-serializable"] } },
   });
   expect(listProcesses(dir)).toEqual([]);
 });
@@ -64,7 +64,7 @@ test("a panic in the log of a node is reported, and the data is kept", async () 
   const dir = createProject();
   const start = `{ command: "sh", args: ["-c", "echo 'panic: lost a page' && exec node ledger.mjs {host} {port}"] }`;
   const definition = `import ledger from "./ledger.ts";
-export default { ...ledger.define({ checks: "on" }), start: ${start} };`;
+export default { ...ledger({ checks: "on" }), start: ${start} };`;
   writeFileSync(join(dir, "broken.ts"), definition);
   const flags = ["run", "--db", "broken.ts", "--workload", "list-append", "--time-limit", "1", "--json"];
   const { stdout, stderr } = await kvtest(flags, dir);
@@ -78,7 +78,8 @@ test("a suite accepts a database and its settings like the command line", async 
   const dir = createProject();
   writeFileSync(
     join(dir, "kvtest.config.yaml"),
-    `run: { db: ledger.ts, workload: bank, time-limit: 1.5s, rate: 300 }
+    `database: ledger.ts
+run: { workload: bank, time-limit: 1.5s, rate: 300 }
 retries: 3
 tests:
   - { name: checked, expect: bank, unknown: retry }
@@ -89,9 +90,9 @@ tests:
   const wrong = await kvtestHere(["ci"], dir);
   expect([wrong.exitCode, wrong.stderr]).toEqual([
     254,
-    expect.stringContaining('line 6: tests[2].run: invalid value for --set: "check=off" (expected checks=on|off)'),
+    expect.stringContaining('line 7: tests[2].run: invalid value for --set: "check=off" (this database has checks)'),
   ]);
-  const text = readFileSync(join(dir, "kvtest.config.yaml"), "utf8").split("\n").slice(0, 5).join("\n");
+  const text = readFileSync(join(dir, "kvtest.config.yaml"), "utf8").split("\n").slice(0, 6).join("\n");
   writeFileSync(join(dir, "kvtest.config.yaml"), text);
   expect((await kvtest(["ci", "--only", "check", "--seed", "1"], dir)).stdout).toContain("2 passed");
 });

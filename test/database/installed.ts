@@ -1,17 +1,14 @@
 /** Detects whether the programs of a database are installed. */
 
-import { findMissingPrograms } from "../../src/definition/installed-program.js";
-import { configureDatabase } from "../../src/config/external-test.js";
 import { DATABASES } from "../../src/database/catalogue.js";
+import { findMissingPrograms } from "../../src/definition/installed-program.js";
 import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
 
 /** True if the tests of the database must be skipped. CI has all programs, so nothing is skipped there. */
 export function missingFor(name: string): boolean {
-  const database = DATABASES[name];
+  const database = DATABASES.get(name);
   if (database === undefined) throw new Error(`${name} is not built in`);
-  const configured = configureDatabase({ database, isBuiltIn: true }, {});
-  if (!configured.ok) throw new Error(configured.problems.join("; "));
-  const missingPrograms = findMissingPrograms(configured.value.definition.programs);
+  const missingPrograms = findMissingPrograms(database().programs);
   const missing = [...missingPrograms.map(({ command }) => command), ...(HAS_NAMESPACES ? [] : ["namespaces"])];
   if (missing.length === 0) return false;
   console.log(`skipped: ${name} needs ${missing.join(", ")}`);

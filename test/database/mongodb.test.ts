@@ -30,10 +30,10 @@ test.each([
   ["majority", "local", "primary", null, null, true],
   ["1", "linearizable", "primary", null, null, false],
   ["3", "linearizable", "primary", null, null, false],
-])(
+] as const)(
   "w=%s, readConcern=%s, readPreference=%s promises %s registers and %s transactions",
   (w, readConcern, readPreference, registers, transactions, underFaults) => {
-    const { promises } = mongodb.define({ w, j: "false", readConcern, readPreference });
+    const { promises } = mongodb({ w, j: "false", readConcern, readPreference });
     expect(promises).toMatchObject({ registers, transactions, underFaults });
   },
 );

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import type { RunConfig } from "../../src/config/config.js";
+import type { RunConfig } from "../../src/core/test-spec.js";
 import { freshDir, kvtest, listProcesses, type RunningCommand } from "../cli/kvtest.js";
 import { kvtestAsUser } from "../cli/ordinary-user.js";
 

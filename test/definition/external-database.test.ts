@@ -3,12 +3,12 @@ import { type AddressInfo, connect } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import { AdapterClient } from "../../src/adapter/adapter-client.js";
-import { supportsOperation, type DatabaseClient, DefiniteError, type NodeSpec } from "../../src/definition/database.js";
-import { resolveLaunchCommand } from "../../src/definition/nodes.js";
+import { type DatabaseClient, DefiniteError, listOperations, type NodeSpec } from "../../src/definition/database.js";
 import { createHttpClient } from "../../src/definition/http-client.js";
 import type { HttpTemplate } from "../../src/definition/http-template.js";
-import { microOpMapping } from "../../src/workload/micro-ops.js";
+import { resolveLaunchCommand } from "../../src/definition/nodes.js";
 import type { Invocation } from "../../src/workload/generator.js";
+import { microOpMapping } from "../../src/workload/micro-ops.js";
 
 const op = (f: string, value: Json = null, key: string | null = "k"): Invocation => ({
   process: 0,
@@ -133,10 +133,10 @@ describe("a database client in code", () => {
       error: /^unsupported/ as never,
     });
     const definition = { name: "x", start: { command: "x" } };
-    expect(supportsOperation({ ...definition, client: () => plain }, "cas")).toBe(false);
-    expect(supportsOperation({ ...definition, client: () => working }, "cas")).toBe(true);
-    expect(supportsOperation({ ...definition, http: { read: { path: "/" }, write: { path: "/" } } }, "dump")).toBe(
-      false,
+    expect(listOperations({ ...definition, client: () => plain })).not.toContain("cas");
+    expect(listOperations({ ...definition, client: () => working })).toContain("cas");
+    expect(listOperations({ ...definition, http: { read: { path: "/" }, write: { path: "/" } } })).not.toContain(
+      "dump",
     );
   });
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import type { Exchange } from "../../src/core/client.js";
 import { DefiniteError } from "../../src/definition/database.js";
-import type { Exchange } from "../../src/definition/database-client.js";
 import { createHttpClient } from "../../src/definition/http-client.js";
 import { formatExchange, type HttpRequest } from "../../src/definition/http-template.js";
 import { type Reply, serve } from "../adapter/http-store.js";

@@ -1,23 +1,21 @@
 import { describe, expect, test } from "vitest";
 import { drawSchedule, type Fault, validateSchedule } from "../../nemesis/index.js";
-import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
 import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
-import { parseConfigFile } from "../../src/config/file.js";
-import { parseRunFlags, type RunFlags, type TestConfig } from "../../src/config/flags.js";
-import { scaleQuorum } from "../../src/config/mode.js";
-import { describeReferenceStore, requireReferenceTest } from "../../src/reference/database.js";
+import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
 import { restrictFault, restrictToNodes } from "../../src/experiment/fewer-nodes.js";
+import { scaleQuorum } from "../../src/reference/modes/mode.js";
+import { parseConfigFile } from "../../src/run/config-file.js";
+import { planReference } from "../config/plan-test.js";
+import { storeOf } from "../reference/simulate.js";
 import { chooseSeed } from "../rounds.js";
 
 const seed = chooseSeed("fewer-nodes");
 
-const testOf = (flags: RunFlags): TestConfig => {
-  const parsed = parseRunFlags({ seed: "1", ...flags }, 0);
-  if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-  return parsed.value;
-};
-const restrict = (flags: RunFlags, kept: readonly number[]): TestConfig | null =>
-  restrictToNodes({ test: testOf(flags), schedule: { format: 1, faults: [] } }, kept)?.test ?? null;
+const restrictTest = (flags: object, kept: readonly number[]) => restrictToNodes(planReference(flags), kept)?.test ?? null;
+function restrict(flags: object, kept: readonly number[]) {
+  const test = restrictTest(flags, kept);
+  return test && storeOf(test);
+}
 
 describe("a protocol with fewer nodes", () => {
   test("keeps a majority, all nodes, or a fixed number as quorum", () => {
@@ -48,14 +46,14 @@ describe("a protocol with fewer nodes", () => {
   test("keeps its leader, and voters remain voters", () => {
     expect(restrict({ nodes: "3" }, [2])).toMatchObject({ nodes: ["n1", "n2"], protocol: { leader: "n1" } });
     expect(restrict({ mode: "sequencer", nodes: "4" }, [3])).toMatchObject({ nodes: ["n1", "n2"] });
-    expect(restrict({ mode: "raft", nodes: "5", voters: "3" }, [1, 2, 4])?.protocol).toMatchObject({
+    expect(restrict({ mode: "raft", nodes: "5", set: { voters: "3" } }, [1, 2, 4])?.protocol).toMatchObject({
       voters: ["n1", "n2"],
     });
-    expect(restrict({ mode: "raft", nodes: "5", voters: "3" }, [3, 4])).toBeNull();
+    expect(restrict({ mode: "raft", nodes: "5", set: { voters: "3" } }, [3, 4])).toBeNull();
   });
 
   test("is rejected if its options need more nodes than remain", () => {
-    const sloppy: RunFlags = { mode: "quorum", nodes: "5", replicas: "3", sloppyQuorum: true };
+    const sloppy = { mode: "quorum", nodes: "5", set: { replicas: 3, sloppyQuorum: true } };
     expect(restrict(sloppy, [0, 1, 2, 3])?.protocol).toMatchObject({ replicas: 3 });
     expect(restrict(sloppy, [0, 1, 2])).toBeNull();
   });
@@ -115,11 +113,15 @@ test("a restricted schedule is a valid schedule for the remaining nodes", () => 
     });
     if (!drawn.ok) continue;
     const kept = [[0, 1, 2], [1, 4], [3], [0, 2, 3, 4]][n % 4]!;
-    const test = { ...testOf({ mode: "abd", nodes: "5", timeLimit: "30" }) };
-    const smaller = restrictToNodes({ test, schedule: { format: 1, faults: drawn.faults } }, kept)!;
-    remaining += smaller.schedule.faults.length;
-    dropped += drawn.faults.length - smaller.schedule.faults.length;
-    const read = validateSchedule(smaller.schedule.faults, smaller.test.nodes);
+    // No cluster supports all these kinds, so the faults are restricted one by one.
+    const renamed = new Map(kept.map((index, i) => [nodes[index]!, `n${i + 1}`]));
+    const faults = drawn.faults.flatMap((timed) => {
+      const fault = restrictFault(timed.fault, renamed);
+      return fault === null ? [] : { ...timed, fault };
+    });
+    remaining += faults.length;
+    dropped += drawn.faults.length - faults.length;
+    const read = validateSchedule(faults, [...renamed.values()]);
     expect(read.ok ? [] : read.problems).toEqual([]);
   }
   expect(remaining).toBeGreaterThan(100);
@@ -127,27 +129,26 @@ test("a restricted schedule is a valid schedule for the remaining nodes", () => 
 });
 
 test("the configuration of a shrunk test can be read again, in every mode", () => {
-  const modes: readonly RunFlags[] = [
+  const modes: readonly object[] = [
     { nodes: "5" },
     { nodes: "5", writeQuorum: "all", readFrom: "quorum", readQuorum: "1" },
-    { mode: "quorum", nodes: "5", replicas: "3", rate: "max" },
-    { mode: "sequencer", reads: "eventual" },
+    { mode: "quorum", nodes: "5", set: { replicas: "3" }, rate: "max" },
+    { mode: "sequencer", set: { reads: "eventual" } },
     { mode: "gossip", nodes: "4" },
     { mode: "abd" },
-    { mode: "raft", voters: "3", workload: "list-append" },
+    { mode: "raft", set: { voters: "3" }, workload: "list-append" },
   ];
   for (const flags of modes)
     for (const kept of [[0, 1, 2, 3], [0, 2, 3], [1]]) {
-      const test = restrict(flags, kept);
+      const test = restrictTest(flags, kept);
       if (test === null) continue;
       const config = {
-        format: 1,
+        format: 2,
         id: "a",
         version: "0",
         startedAt: "",
         command: "npx kvtest run --like runs/a",
         ...test,
-        database: describeReferenceStore(requireReferenceTest(test)),
       };
       expect(parseConfigFile(JSON.stringify(config))).toEqual({ ok: true, value: config });
     }

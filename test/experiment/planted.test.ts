@@ -1,14 +1,12 @@
 /** Shrinks tests of planted bugs. They are simulated, so that the results are deterministic. */
 
 import { expect, test } from "vitest";
-import { parseRunFlags, type RunFlags } from "../../src/config/flags.js";
-import { drawFaultSchedule } from "../../src/spec/fault-schedule.js";
-import { simulateRun } from "../../src/reference/simulate.js";
-import { refutesAny, refutedClaims, reproduceInSimulation } from "../../src/experiment/reproduce.js";
-import type { PlannedTest } from "../../src/experiment/fewer-nodes.js";
+import { type PlannedTest, restoreTest } from "../../src/config/plan.js";
+import { runTest } from "../../src/config/run-test.js";
+import { refutesAny, refutedClaims, reproduceInSimulation } from "../../src/experiment/shrink-run.js";
 import { shrinkTest, type ShrunkTest } from "../../src/experiment/shrink.js";
+import { planReference } from "../config/plan-test.js";
 
-const lenient = { allowVacuous: true } as const;
 const neverAborted = new AbortController().signal;
 
 interface ShrinkResult {
@@ -17,13 +15,10 @@ interface ShrinkResult {
   readonly refuted: readonly string[];
 }
 
-async function shrink(flags: RunFlags): Promise<ShrinkResult> {
-  const parsed = parseRunFlags({ timeLimit: "3", nemesisInterval: "1", nodes: "5", simulate: true, ...flags }, 0);
-  if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-  const schedule = drawFaultSchedule(parsed.value);
-  if (!schedule.ok) throw new Error(schedule.problems.join("; "));
-  const original: PlannedTest = { test: parsed.value, schedule: { format: 1, faults: schedule.value.faults } };
-  const { verdict } = await simulateRun(original.test, original.schedule, lenient);
+async function shrink(flags: object): Promise<ShrinkResult> {
+  const common = { timeLimit: "3", nemesisInterval: "1", nodes: "5", simulate: true, allowVacuous: true };
+  const original = planReference({ ...common, ...flags });
+  const { verdict } = await runTest(original, { out: null });
   const refuted = refutedClaims(verdict);
   expect(refuted).toContain("linearizable");
   const reproduce = reproduceInSimulation(refuted, 4, neverAborted);
@@ -34,7 +29,8 @@ async function shrink(flags: RunFlags): Promise<ShrinkResult> {
     onCandidate: () => undefined,
   });
   if (found === null) throw new Error("the original test does not reproduce the violation");
-  const again = await simulateRun({ ...found.plannedTest.test, seed: found.seed }, found.plannedTest.schedule, lenient);
+  const { plannedTest, seed } = found;
+  const again = await runTest({ ...plannedTest, test: { ...plannedTest.test, seed } }, { out: null });
   expect(refutesAny(again.verdict, refuted)).toBe(true);
   return { original, found, refuted };
 }
@@ -43,7 +39,7 @@ test("a missing write-back is reproduced without faults, and with fewer nodes, c
   const { original, found } = await shrink({
     mode: "abd",
     bug: "abd-no-write-back",
-    opsPerKey: "100000",
+    set: { "workload.ops-per-key": 100_000 },
     replicationDelay: "0..60",
     nemesis: "kill,partition",
     seed: "1",
@@ -75,10 +71,9 @@ test("a write without a version query needs a partition, which is kept on the re
       for (const [receiver, senders] of Object.entries(fault.grudge))
         for (const node of [receiver, ...senders]) expect([...shrunk.nodes, "clients"]).toContain(node);
   // Without the partition or without the bug, there is no violation.
-  const { bug: _, ...withoutBug } = shrunk;
-  for (const control of [
-    { test: shrunk, schedule: { format: 1, faults: [] } as const },
-    { test: withoutBug, schedule },
-  ])
+  const { loaded } = found.plannedTest;
+  const withoutBug = restoreTest({ ...loaded, options: { ...loaded.options, bug: undefined } }, found.plannedTest);
+  if (!withoutBug.ok) throw new Error(withoutBug.problems.join("; "));
+  for (const control of [{ ...found.plannedTest, schedule: { format: 1, faults: [] } as const }, withoutBug.value])
     expect(await reproduceInSimulation(refuted, 4, neverAborted)(control)).toBeNull();
 });

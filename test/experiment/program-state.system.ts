@@ -1,14 +1,15 @@
 import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { listProgramFiles } from "../../src/adapter/choose-programs.js";
 import { compareProgramStates, findChangeSince, readProgramState } from "../../src/experiment/program-state.js";
 import { freshDir } from "../cli/kvtest.js";
 
 const home = process.cwd();
 const git = (...args: readonly string[]) =>
   execFileSync("git", ["-c", "user.name=a", "-c", "user.email=a@b.c", ...args]);
-const read = () =>
-  readProgramState([{ definition: { name: "store", start: () => ({ command: "./server" }) }, cwd: "." }], null);
+const definition = { name: "store", start: () => ({ command: "./server" }) };
+const read = () => readProgramState([{ listFiles: () => listProgramFiles(definition, ".") }], null);
 
 describe.each(["a repository", "a plain directory"])("in %s", (where) => {
   beforeEach(() => {

@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
-import type { Guarantees } from "../../src/config/guarantees.js";
+import { type LoadedTest, loadDatabase, requireDatabase } from "../../src/config/load.js";
+import { requirePlan, withOptions } from "../../src/config/plan.js";
+import type { Guarantees } from "../../src/core/guarantees.js";
 import type { MeasuredRun } from "../../src/experiment/figures.js";
 import { recommendSetting } from "../../src/experiment/recommendation.js";
-import { type Setting, toFlags } from "../../src/experiment/settings.js";
+import { type Setting, toOptions } from "../../src/experiment/settings.js";
 import { summarizeSweep } from "../../src/experiment/summary.js";
 import { renderSweep } from "../../src/experiment/sweep-page.js";
-import { planTest, readDatabase, REFERENCE_SOURCE, type TestSource } from "../../src/spec/test.js";
 
 interface Row {
   readonly setting: Setting;
@@ -17,11 +18,11 @@ interface Row {
   readonly run?: Partial<MeasuredRun>;
 }
 
-function plan(source: TestSource, setting: Setting) {
-  const planned = planTest(source, toFlags(setting), 1);
-  if (!planned.ok) throw new Error(planned.problems.join("; "));
-  const { test: config, code } = planned.value;
-  return { config, database: "store", guarantees: code.database.guarantees?.(config) ?? {} };
+const REFERENCE_SOURCE = await requireDatabase();
+
+function plan(source: LoadedTest, setting: Setting) {
+  const { test: config, database } = requirePlan(withOptions(source, toOptions(setting)), 1);
+  return { config, database: "store", guarantees: database.guarantees(config.nemesis.faults) };
 }
 
 function kindOf(ms: number, availability: number): MeasuredRun["read"] {
@@ -134,18 +135,18 @@ test("what the user expects replaces the default", () => {
   expect(text).toMatch(/^Use R=1 W=1\. .* met p99 < 5ms in every run\./);
 });
 
-function defineStore(promises?: object): TestSource {
+async function defineStore(promises?: object): Promise<LoadedTest> {
   const start = { command: "./store", env: { WRITE_QUORUM: "1" } };
   const client = () => ({ read: async () => null, write: async () => undefined });
-  const source = readDatabase({ name: "store", start, client, ...(promises && { promises }) }, ".");
+  const source = await loadDatabase({ name: "store", start, client, ...(promises && { promises }) }, ".");
   if (!source.ok) throw new Error(source.problems.join("; "));
   return source.value;
 }
 
-const OWN = [1, 2, 3].map((w) => ({ setting: { set: `WRITE_QUORUM=${w}` }, ms: w, stale: w === 1 ? 20 : 0 }));
+const OWN = [1, 2, 3].map((w) => ({ setting: { "set WRITE_QUORUM": String(w) }, ms: w, stale: w === 1 ? 20 : 0 }));
 
 test("no setting of a database that promises nothing is called safe", async () => {
-  const report = sweep({ nemesis: "kill" }, OWN, defineStore());
+  const report = sweep({ nemesis: "kill" }, OWN, await defineStore());
   expect(report.text).toContain(
     "No setting guarantees fresh reads and durable writes. WRITE_QUORUM=2 is the best setting in which no violation of that was seen, which does not make it safe: stale reads are not ruled out (not seen in 1,000 reads)",
   );
@@ -154,33 +155,32 @@ test("no setting of a database that promises nothing is called safe", async () =
   expect(page).toContain("Stale reads. WRITE_QUORUM=1: 2.0 %; WRITE_QUORUM=2: not seen; WRITE_QUORUM=3: not seen");
 });
 
-test("lost writes are those of the verdict, and are never 0 if they were not measured", () => {
+test("lost writes are those of the verdict, and are never 0 if they were not measured", async () => {
   const { settings, text } = sweep(
     { nemesis: "kill" },
     OWN.map((row, i) => ({ ...row, lost: [883, null, 4][i] })),
-    defineStore(),
+    await defineStore(),
   );
   expect(settings.map(({ properties }) => properties[1]?.text)).toEqual(["883 writes", "not measured", "4 writes"]);
   expect(text).toMatch(/^No recommendation\./);
 });
 
-test.each<[string, TestSource | string, Setting, readonly (keyof Guarantees)[]]>([
-  ["a stated promise", defineStore({ registers: "linearizable" }), {}, ["durable", "fresh", "linearizable"]],
-  ["no promise of registers", defineStore({ registers: null }), {}, []],
+test.each<[string, LoadedTest | string, Setting, readonly (keyof Guarantees)[]]>([
+  ["a stated promise", await defineStore({ registers: "linearizable" }), {}, ["durable", "fresh", "linearizable"]],
+  ["no promise of registers", await defineStore({ registers: null }), {}, []],
   ["etcd", "etcd", {}, ["durable", "fresh", "linearizable"]],
-  ["etcd with local reads", "etcd", { set: "reads=serializable" }, ["durable"]],
-  ["Redis with a failover, even without faults", "redis", { set: "wait=2" }, []],
+  ["etcd with local reads", "etcd", { "set reads": "serializable" }, ["durable"]],
+  ["Redis with a failover, even without faults", "redis", { "set wait": "2" }, []],
   ["all followers", "reference", { writeQuorum: "all", readFrom: "any" }, ["durable", "fresh"]],
   ["all followers but one", "reference", { writeQuorum: "3", readFrom: "any" }, ["durable"]],
-  ["naive failover", "reference", { set: "failover=naive" }, []],
-  ["sloppy quorums", "reference", { mode: "quorum", set: "replicas=3 sloppy-quorum=on" }, []],
+  ["naive failover", "reference", { "set failover": "naive" }, []],
+  ["sloppy quorums", "reference", { mode: "quorum", "set replicas": "3", "set sloppy-quorum": "on" }, []],
   ["quorums with wrong clocks", "reference", { mode: "quorum", nemesis: "clock" }, []],
   ["a planted bug", "reference", { mode: "abd", bug: "abd-no-write-back" }, []],
-  ["no fsync", "reference", { mode: "raft", set: "fsync=off" }, []],
-])("guarantees of %s", (_, database, setting, expected) => {
-  const source = typeof database === "string" ? readDatabase(database, ".") : { ok: true as const, value: database };
-  if (!source.ok) throw new Error(source.problems.join("; "));
-  const { meanings: __, ...guarantees } = plan(source.value, setting).guarantees;
+  ["no fsync", "reference", { mode: "raft", "set fsync": "off" }, []],
+])("guarantees of %s", async (_, database, setting, expected) => {
+  const source = typeof database === "string" ? await requireDatabase(database) : database;
+  const { meanings: __, ...guarantees } = plan(source, setting).guarantees;
   expect(Object.keys(guarantees).sort()).toEqual(expected);
 });
 

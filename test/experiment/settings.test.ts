@@ -1,15 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { type FinishedTask, type SweepPlan, remainingTasks, runArguments } from "../../src/experiment/sweep-plan.js";
-import {
-  formatSetting,
-  combineRepeated,
-  combineSettings,
-  formatSettingShort,
-  parseValues,
-  splitSettings,
-  toArguments,
-  toFlags,
-} from "../../src/experiment/settings.js";
+import { formatSetting, combineSettings, formatSettingShort, parseValues, formatArguments, readAxes, toOptions } from "../../src/experiment/settings.js";
+import { type FinishedTask, type SweepPlan, formatTaskCommand, remainingTasks } from "../../src/experiment/sweep-plan.js";
 
 describe("values of a flag", () => {
   test("values are single values or ranges, and + stands for a comma within a value", () => {
@@ -59,40 +50,30 @@ test("settings are all combinations of values, and the first flag varies slowest
 });
 
 test("a flag with an empty value is a switch", () => {
-  expect(toFlags({ nodes: "3", simulate: "", noReadRepair: "", nemesis: "none" })).toEqual({
+  expect(toOptions({ nodes: "3", simulate: "", "set read-repair": "off", nemesis: "none" })).toEqual({
     nodes: "3",
     simulate: true,
-    readRepair: false,
+    set: { "read-repair": "off" },
     nemesis: "none",
   });
 });
 
 test("a flag that can be given several times has a setting for each combination of its values", () => {
-  const values = combineRepeated(["kill.signals=SIGKILL+SIGTERM,SIGKILL", "starve.share=0.2..0.5"], false);
-  expect(values).toEqual([
-    "kill.signals=SIGKILL,SIGTERM starve.share=0.2..0.5",
-    "kill.signals=SIGKILL starve.share=0.2..0.5",
-  ]);
-  const setting = { faultParam: "kill.signals=SIGKILL starve.share=0.2..0.5" };
-  expect(toFlags(setting)).toEqual({ faultParam: ["kill.signals=SIGKILL", "starve.share=0.2..0.5"] });
-  expect(toArguments(setting)).toEqual([
-    "--fault-param",
-    "kill.signals=SIGKILL",
-    "--fault-param",
-    "starve.share=0.2..0.5",
-  ]);
+  const { axes, fixed } = readAxes({ set: ["kill.signals=SIGKILL+SIGTERM,SIGKILL", "starve.share=0.2..0.5"] }, []);
+  expect(axes).toEqual([{ flag: "set kill.signals", values: ["SIGKILL,SIGTERM", "SIGKILL"] }]);
+  const setting = { "set kill.signals": "SIGKILL", ...fixed };
+  expect(toOptions(setting)).toEqual({ set: { "kill.signals": "SIGKILL", "starve.share": "0.2..0.5" } });
+  expect(formatArguments(setting)).toBe("--set kill.signals=SIGKILL --set starve.share=0.2..0.5");
 });
 
 test("a setting of a database takes ranges and lists, and other values stay as they are", () => {
-  expect(combineRepeated(["W=1..2,5", "DIR=../a", "OPTS=-Dx=1 -v"], true)).toEqual(
-    ["1", "2", "5"].map((w) => `W=${w} DIR=../a OPTS=-Dx=1 -v`),
-  );
-  expect(splitSettings({ nodes: "3", set: "W=1 OPTS=-Dx=1 -v" })).toEqual({
-    nodes: "3",
-    "set W": "1",
-    "set OPTS": "-Dx=1 -v",
+  const problems: string[] = [];
+  expect(readAxes({ db: "store.yaml", set: ["W=1..2,5", "DIR=../a", "OPTS=-Dx=1 -v"] }, problems)).toEqual({
+    axes: [{ flag: "set W", values: ["1", "2", "5"] }],
+    fixed: { db: "store.yaml", "set DIR": "../a", "set OPTS": "-Dx=1 -v" },
   });
-  expect(combineRepeated(["W=5..1"], true)).toEqual({ problem: expect.stringContaining("ascending") });
+  readAxes({ db: "store.yaml", set: ["W=5..1"] }, problems);
+  expect(problems).toEqual([expect.stringContaining("ascending")]);
 });
 
 const plan: SweepPlan = {
@@ -101,7 +82,7 @@ const plan: SweepPlan = {
   version: "0",
   startedAt: "",
   command: "",
-  fixed: { mode: "leader", readRepair: "off" },
+  fixed: { mode: "leader", "set read-repair": "off" },
   axes: ["writeQuorum"],
   settings: [{ writeQuorum: "1" }, { writeQuorum: "2" }],
   repeat: 2,
@@ -127,7 +108,7 @@ test("a resumed sweep runs unfinished and failed tasks", () => {
 });
 
 test("the runs of a sweep are those of kvtest run, with the same seeds for every setting", () => {
-  const options = ["--mode", "leader", "--set", "read-repair=off", "--write-quorum"];
-  expect(runArguments(plan, { setting: 1, repeat: 1 })).toEqual([...options, "2", "--seed", "8"]);
-  expect(runArguments(plan, { setting: 0, repeat: 1 })).toEqual([...options, "1", "--seed", "8"]);
+  const commandOf = (setting: number) => formatTaskCommand(plan, { setting, repeat: 1 });
+  expect(commandOf(1)).toBe("npx kvtest run --db reference --mode leader --write-quorum 2 --seed 8 --set read-repair=off");
+  expect(commandOf(0)).toBe("npx kvtest run --db reference --mode leader --write-quorum 1 --seed 8 --set read-repair=off");
 });

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import type { TimedFault } from "../../nemesis/index.js";
-import { parseRunFlags } from "../../src/config/flags.js";
+import type { PlannedTest } from "../../src/config/plan.js";
 import { applyCandidate, largestCandidate } from "../../src/experiment/candidate.js";
-import type { PlannedTest } from "../../src/experiment/fewer-nodes.js";
 import { shrinkTest, type ReproduceViolation } from "../../src/experiment/shrink.js";
+import { planReference } from "../config/plan-test.js";
 
 const kill = (i: number): TimedFault => ({
   id: `f${i}`,
@@ -12,10 +12,11 @@ const kill = (i: number): TimedFault => ({
   fault: { f: "kill", who: [`n${i}`] },
 });
 
+const dataOf = ({ test: spec, schedule }: PlannedTest) => ({ spec, schedule });
+
 function createSubject(faults: number): PlannedTest {
-  const parsed = parseRunFlags({ timeLimit: "10", concurrency: "12", nodes: "8", seed: "1" }, 0);
-  if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-  return { test: parsed.value, schedule: { format: 1, faults: Array.from({ length: faults }, (_, i) => kill(i + 1)) } };
+  const planned = planReference({ timeLimit: "10", concurrency: "12", nodes: "8" });
+  return { ...planned, schedule: { format: 1, faults: Array.from({ length: faults }, (_, i) => kill(i + 1)) } };
 }
 
 /**
@@ -55,7 +56,7 @@ describe("shrinking", () => {
       // Of 500, 334, 223, 149, 100, 67, 45, 30, ...
       rate: 45,
       nodes: ["n1", "n2", "n3"],
-      workload: { keys: 1 },
+      workload: { options: { keys: 1 } },
     });
     // n1 is the leader, and n2 and n3 are the killed nodes under their new names.
     expect(found.plannedTest.schedule.faults.map(({ fault }) => fault)).toEqual([
@@ -120,7 +121,7 @@ describe("shrinking", () => {
       onCandidate,
       isCostly: true,
     });
-    expect(costly?.plannedTest).toEqual(cheap?.plannedTest);
+    expect(dataOf(costly!.plannedTest)).toEqual(dataOf(cheap!.plannedTest));
     expect(counts.length).toBeLessThan(0.6 * cheapCount);
   });
 
@@ -138,6 +139,6 @@ describe("shrinking", () => {
 
 test("the largest candidate is the original test, and faults after the end are dropped", () => {
   const subject = createSubject(4);
-  expect(applyCandidate(subject, largestCandidate(subject))).toEqual(subject);
+  expect(dataOf(applyCandidate(subject, largestCandidate(subject))!)).toEqual(dataOf(subject));
   expect(names(applyCandidate(subject, { ...largestCandidate(subject), tenths: 9 })!)).toEqual(["f1", "f2"]);
 });

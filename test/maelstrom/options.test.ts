@@ -1,25 +1,37 @@
 import { expect, test } from "vitest";
-import { type MaelstromFlags, parseMaelstromFlags } from "../../src/maelstrom/options.js";
 import { createTopology } from "../../src/maelstrom/topology.js";
+import { planTest } from "../../src/config/plan.js";
+import { createMaelstromDatabase } from "../../src/maelstrom/database.js";
+import { translateMaelstromOptions } from "../../src/maelstrom/options.js";
+import type { Given } from "../../src/option.js";
 
-const parse = (flags: MaelstromFlags) => {
-  const result = parseMaelstromFlags({ bin: "./node", ...flags }, 7);
-  if (!result.ok) throw new Error(result.problems.join("; "));
-  return result.value;
-};
+function plan(flags: Given) {
+  const problems: string[] = [];
+  const { options } = translateMaelstromOptions(flags, problems);
+  const database = createMaelstromDatabase({ file: "./node", args: [] });
+  const planned = planTest({ database, faults: [], checkers: [], options, origin: null }, 7);
+  return planned.ok ? { problems, test: planned.value.test } : { problems: [...problems, ...planned.problems] };
+}
+
+function parse(flags: Given) {
+  const { problems, test: planned } = plan({ bin: "./node", ...flags });
+  expect(problems).toEqual([]);
+  return planned!;
+}
 
 test("the defaults are lin-kv on five nodes with one client each for a minute", () => {
   expect(parse({})).toMatchObject({
-    workload: "lin-kv",
+    workload: { name: "lin-kv" },
     nodes: ["n1", "n2", "n3", "n4", "n5"],
     concurrency: 5,
     rate: 5,
     timeLimitMs: 60_000,
-    latency: { meanMs: 0, distribution: "constant" },
-    faults: [],
-    availability: null,
+    database: { description: ["written for Maelstrom", "no latency"] },
+    nemesis: { faults: [] },
     seed: 7,
   });
+  expect(parse({ latency: "5" }).database.description[1]).toContain("(constant)");
+  expect(parse({}).database.availability).toBeUndefined();
 });
 
 test("--node-count creates nodes n0, n1, ..., and --concurrency 2n creates two clients per node", () => {
@@ -27,29 +39,26 @@ test("--node-count creates nodes n0, n1, ..., and --concurrency 2n creates two c
 });
 
 test("--nemesis partition is ignored for a single node", () => {
-  expect(parse({ nodeCount: "1", nemesis: "partition,kill" }).faults).toEqual(["kill"]);
+  expect(parse({ nodeCount: "1", nemesis: "partition,kill" }).nemesis.faults).toEqual(["kill"]);
 });
 
 test("all invalid options are reported together", () => {
-  const result = parseMaelstromFlags(
-    {
-      workload: "echoes",
-      nodeCount: "0",
-      concurrency: "n2",
-      nemesis: "earthquake",
-      consistencyModels: "strong",
-      availability: "2",
-    },
-    7,
-  );
-  expect(result.ok ? [] : result.problems.map((problem) => problem.replace(/(: "[^"]*").*/, "$1"))).toEqual([
-    "--bin is missing (expected the program of a node, such as --bin ./echo.py)",
+  const { problems } = plan({
+    workload: "echoes",
+    nodeCount: "0",
+    concurrency: "n2",
+    nemesis: "earthquake",
+    consistencyModels: "strong",
+    availability: "2",
+  });
+  expect(problems.map((problem) => problem.replace(/(: "[^"]*").*/, "$1"))).toEqual([
     'invalid value for --node-count: "0"',
-    'invalid value for --workload: "echoes"',
-    'invalid value for --concurrency: "n2"',
-    'invalid value for --nemesis: "earthquake"',
+    "--bin is missing (expected the program of a node, such as --bin ./echo.py)",
     'invalid value for --availability: "2"',
     expect.stringContaining("--consistency-models: "),
+    'invalid value for --concurrency: "n2"',
+    'invalid value for --workload: "echoes"',
+    'invalid value for --nemesis: "earthquake"',
   ]);
 });
 

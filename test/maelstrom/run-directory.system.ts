@@ -28,7 +28,15 @@ test("the report contains the last part of each node's standard error", () => {
   writeFileSync(join(dir, "logs/n0.log"), "starting\nready\n");
   writeFileSync(join(dir, "logs/n1.log"), "");
   writeFileSync(join(dir, "logs/n2.log"), "a line\n".repeat(2000));
-  const database = { name: "echo", version: null, settings: [], logs: "end", hasOwnClient: true } as const;
+  const database = {
+    name: "echo",
+    version: null,
+    isBuiltIn: false,
+    settings: {},
+    description: [],
+    logs: "end",
+    hasOwnClient: true,
+  } as const;
   const logs = readNodeLogs(dir, { nodes: ["n0", "n1", "n2"], database });
   expect(logs[0]).toEqual({ node: "n0", text: "starting\nready", isComplete: true });
   expect(logs[1]).toMatchObject({ node: "n2", isComplete: false });

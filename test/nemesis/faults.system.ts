@@ -1,16 +1,14 @@
 import { once } from "node:events";
-import type { Socket } from "node:net";
-import { getPriority } from "node:os";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import type { Socket } from "node:net";
+import { getPriority, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { CLIENTS, CUT_MODES } from "../../nemesis/system.js";
 import type { Fault } from "../../nemesis/fault.js";
-import { type Injector, createInjector } from "../../nemesis/inject/injector.js";
-import type { InjectionResult } from "../../nemesis/system.js";
-import { openUndoJournal, readUndoJournal } from "../../nemesis/host/undo-journal.js";
 import { readGroupState } from "../../nemesis/host/process-group.js";
+import { openUndoJournal, readUndoJournal } from "../../nemesis/host/undo-journal.js";
+import { type Injector, createInjector } from "../../nemesis/inject/injector.js";
+import { CLIENTS, CUT_MODES, type InjectionResult } from "../../nemesis/system.js";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
 import { waitUntil } from "./network/peers.js";
 

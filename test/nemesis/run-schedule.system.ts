@@ -1,12 +1,11 @@
 import { afterEach, expect, test } from "vitest";
-import { runSchedule, type ScheduleEvent, type FaultOutcome } from "../../nemesis/run-schedule.js";
-import { CLIENTS } from "../../nemesis/system.js";
 import type { Fault, TimedFault } from "../../nemesis/fault.js";
-import { isolate } from "../../nemesis/schedule/grudge.js";
-import { createInjector } from "../../nemesis/inject/injector.js";
-import type { System } from "../../nemesis/system.js";
 import { readGroupState } from "../../nemesis/host/process-group.js";
+import { createInjector } from "../../nemesis/inject/injector.js";
+import { runSchedule, type ScheduleEvent, type FaultOutcome } from "../../nemesis/run-schedule.js";
+import { isolate } from "../../nemesis/schedule/grudge.js";
 import { drawSchedule } from "../../nemesis/schedule/schedule.js";
+import { CLIENTS, type System } from "../../nemesis/system.js";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
 import { waitUntil } from "./network/peers.js";
 

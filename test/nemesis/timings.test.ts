@@ -1,12 +1,11 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { CUT_MODES, DISTRIBUTIONS } from "../../nemesis/system.js";
 import type { Fault, FaultKind, TimedFault } from "../../nemesis/fault.js";
-import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
-import { DEFAULT_SHAPES } from "../../nemesis/schedule/grudge.js";
-import { DRAWN_KINDS, drawSchedule, type Schedule } from "../../nemesis/schedule/schedule.js";
+import { PARTITION_SHAPES, DEFAULT_SHAPES } from "../../nemesis/schedule/grudge.js";
 import { TIMINGS, type ScheduleOptions } from "../../nemesis/schedule/schedule-options.js";
+import { DRAWN_KINDS, drawSchedule, type Schedule } from "../../nemesis/schedule/schedule.js";
 import { validateSchedule } from "../../nemesis/schedule/validate-schedule.js";
+import { CUT_MODES, DISTRIBUTIONS } from "../../nemesis/system.js";
 import { chooseSeed } from "../rounds.js";
 
 const seed = chooseSeed("timings");

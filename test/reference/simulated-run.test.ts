@@ -4,24 +4,19 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
+import { runTest } from "../../src/config/run-test.js";
 import { RUN_FILES } from "../../src/run/archive.js";
-import { parseRunFlags, type RunFlags } from "../../src/config/flags.js";
-import { drawFaultSchedule } from "../../src/spec/fault-schedule.js";
-import { simulateRun, type SimulationResult } from "../../src/reference/simulate.js";
+import type { JudgedHistory } from "../../src/run/run.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";
+import { planReference } from "../config/plan-test.js";
 
 const out = freshDir();
 afterAll(() => rmSync(out, { recursive: true, force: true }));
 
-async function simulateFlags(flags: RunFlags): Promise<SimulationResult> {
-  const parsed = parseRunFlags({ timeLimit: "4", ...flags, simulate: true }, 0);
-  if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-  const schedule = drawFaultSchedule(parsed.value);
-  if (!schedule.ok) throw new Error(schedule.problems.join("; "));
-  return simulateRun(parsed.value, schedule.value, { allowVacuous: false });
-}
+const simulateFlags = (flags: object): Promise<JudgedHistory> =>
+  runTest(planReference({ timeLimit: "4", ...flags, simulate: true }, 0), { out: null });
 
-const verdictOf = ({ verdict }: SimulationResult, checker: string): string | undefined =>
+const verdictOf = ({ verdict }: JudgedHistory, checker: string): string | undefined =>
   verdict.verdicts.find((one) => one.checker === checker)?.status;
 
 describe("a simulated run", () => {
@@ -46,10 +41,10 @@ describe("a simulated run", () => {
     [
       "nodes leave the ring and join it, and are killed",
       "fresh",
-      { mode: "quorum", replicas: "3", nemesis: "membership,kill" },
+      { mode: "quorum", set: { replicas: 3 }, nemesis: "remove,kill" },
     ],
-    ["voters leave and join", "linearizable", { mode: "raft", nemesis: "membership" }],
-    ["followers are promoted", "linearizable", { failover: "manual", nemesis: "promote" }],
+    ["voters leave and join", "linearizable", { mode: "raft", nemesis: "remove" }],
+    ["followers are promoted", "linearizable", { set: { failover: "manual" }, nemesis: "promote" }],
   ] as const)
     test(`is valid while ${what}`, async () => {
       const run = await simulateFlags({ ...flags, nemesisInterval: "1", seed: "1" });
@@ -73,7 +68,7 @@ describe("a simulated run", () => {
       seed: "3",
     };
     const serializable = await simulateFlags(flags);
-    const snapshot = await simulateFlags({ ...flags, isolation: "snapshot" });
+    const snapshot = await simulateFlags({ ...flags, isolation: "snapshot-isolation" });
     expect([serializable.verdict.status, snapshot.verdict.status]).toEqual(["valid", "invalid"]);
   });
 

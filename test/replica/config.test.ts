@@ -26,7 +26,7 @@ const problemsOf = (config: unknown): readonly string[] => {
 test("a valid configuration is accepted unchanged", () => {
   expect(parseNodeConfig(JSON.stringify(valid))).toEqual({ ok: true, config: valid });
   expect(problemsOf({ ...valid, protocol: quorumConfig({ replicationDelayMs: [0.1, 1000] }) })).toEqual([]);
-  expect(problemsOf({ ...valid, protocol: leaderConfig({ isolation: "snapshot", txnStepDelayMs: [0, 3] }) })).toEqual(
+  expect(problemsOf({ ...valid, protocol: leaderConfig({ isolation: "snapshot-isolation", txnStepDelayMs: [0, 3] }) })).toEqual(
     [],
   );
   expect(problemsOf({ ...valid, peers: [], protocol: leaderConfig({ writeQuorum: 0, readQuorum: 1 }) })).toEqual([]);
@@ -64,7 +64,7 @@ test("every setting of the protocols is validated", () => {
     leaderConfig({ readFrom: "follower" as "any" }),
     leaderConfig({ quorumTimeoutMs: 0 }),
     leaderConfig({ replicationDelayMs: [5, 1] }),
-    leaderConfig({ isolation: "chaos" as "snapshot" }),
+    leaderConfig({ isolation: "chaos" as "snapshot-isolation" }),
     leaderConfig({ txnStepDelayMs: [-1, 1] }),
     quorumConfig({ readQuorum: 4 }),
     quorumConfig({ writeQuorum: 0 }),

@@ -3,30 +3,14 @@
  * clients and faults. The claims from `src/config` come first, and then settings that need a separate simulation.
  */
 
-import { FAILOVER_FAULTS } from "./hunt/bug-simulations.js";
+import type { MatrixRowSpec } from "../../src/reference/modes/claims.js";
+import { modeOf } from "../../src/reference/modes/modes.js";
+import { configureStore } from "../../src/reference/settings.js";
 import type { QuorumConfig, ProtocolConfig } from "../../src/replica/protocol/wire.js";
-import { parseClusterFlags } from "../../src/config/flags.js";
-import type { MatrixRowSpec } from "../../src/config/mode-claims.js";
-import { leadershipOf } from "../../src/config/modes.js";
+import { FAILOVER_FAULTS } from "./hunt/bug-simulations.js";
 import { MATRIX_ROWS } from "./matrix/rows.js";
-import {
-  abdConfig,
-  gossipConfig,
-  leaderConfig,
-  quorumConfig,
-  raftConfig,
-  sequencerConfig,
-} from "./protocol/single-node.js";
-import {
-  agree,
-  converges,
-  FIVE_NODES,
-  fresh,
-  linearizable,
-  progresses,
-  type Property,
-  type Simulated,
-} from "./protocol/simulated.js";
+import { agree, converges, FIVE_NODES, fresh, linearizable, progresses, type Property, type Simulated } from "./protocol/simulated.js";
+import { abdConfig, gossipConfig, leaderConfig, quorumConfig, raftConfig, sequencerConfig } from "./protocol/single-node.js";
 
 export interface Claim {
   readonly mode: string;
@@ -51,10 +35,10 @@ const agreement = { "replicas agree": agree };
 /** The claims of a mode's record. Without linearizability, there is no cas: it would not be atomic. */
 function toClaim(row: MatrixRowSpec): Claim {
   const { linearizable: isStrong = [], converges: isEventual = [] } = row.claims;
-  const parsed = parseClusterFlags({ ...row.flags, nodes: "3", quorumTimeout: "120" }, 0);
-  if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-  const { protocol } = parsed.value;
-  const load = { protocol, durationMs: leadershipOf(protocol) === "elected" ? 3000 : 1500 };
+  const problems: string[] = [];
+  const { protocol } = configureStore({ ...row.settings, quorumTimeout: 120 }, { nodes: ["n1", "n2", "n3"] }, problems);
+  if (problems.length > 0) throw new Error(problems.join("; "));
+  const load = { protocol, durationMs: modeOf(protocol).leadership(protocol) === "elected" ? 3000 : 1500 };
   if (isStrong.length > 0) return { mode: row.name, simulated: load, properties: strong };
   return {
     mode: row.name,

@@ -92,7 +92,7 @@ describe("two concurrent transactions on one connection", () => {
   });
 
   test("snapshot: write skew is possible", async () => {
-    expect(await runConcurrently("snapshot", ...skew)).toEqual(skewed);
+    expect(await runConcurrently("snapshot-isolation", ...skew)).toEqual(skewed);
   });
 
   test("read-committed: an update can be lost", async () => {

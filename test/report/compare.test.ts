@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { readConfig, readVerdict } from "../../src/run/run-directory.js";
 import { runCommand } from "../../src/cli/run-command.js";
-import type { RunConfig } from "../../src/config/config.js";
-import { parseRunFlags } from "../../src/config/flags.js";
-import { formatChange, type ComparedFigure, type ComparedRun, compareRuns } from "../../src/report/compare.js";
+import type { RunConfig } from "../../src/core/test-spec.js";
 import { renderComparison } from "../../src/report/compare-page.js";
+import { formatChange, type ComparedFigure, type ComparedRun, compareRuns } from "../../src/report/compare.js";
+import { readConfig, readVerdict } from "../../src/run/run-directory.js";
 import { repoRoot } from "../cli/kvtest.js";
+import { planReference } from "../config/plan-test.js";
 import { HOSTILE } from "./sample-runs.js";
 
 const runIn = (name: string): ComparedRun => {
@@ -32,16 +32,14 @@ test("only settings that differ are listed, by the name of their option", () => 
 });
 
 test("every setting has the name of an option", () => {
-  const options = new Set(runCommand("").options.map(({ long }) => long));
+  const options = new Set(runCommand().options.map(({ long }) => long));
   for (const flags of [
     { mode: "quorum", writeQuorum: "2", nemesis: "partition" },
-    { mode: "raft", reads: "lease", leaseClockBound: "0.1", workload: "list-append" },
-    { mode: "gossip", versioning: "counter", rate: "max" },
-    { mode: "sequencer", reads: "eventual", replicationDelay: "1..5", simulate: true },
+    { mode: "raft", set: { reads: "lease", leaseClockBound: "0.1" }, workload: "list-append" },
+    { mode: "gossip", set: { versioning: "counter" }, rate: "max" },
+    { mode: "sequencer", set: { reads: "eventual" }, replicationDelay: "1..5", simulate: true },
   ]) {
-    const parsed = parseRunFlags(flags, 1);
-    if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-    const config = { ...parsed.value, id: "", version: "", startedAt: "", command: "", format: 1 } as RunConfig;
+    const config = { ...planReference(flags).test, id: "", version: "", startedAt: "", command: "", format: 2 } as RunConfig;
     const names = compareRuns({ ...LEADER, config }, { ...LEADER, config: null }).settings.map(({ name }) => name);
     expect(names.length).toBeGreaterThan(10);
     expect(names.filter((name) => name.startsWith("--") && !options.has(name.split(" ")[0]))).toEqual([]);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
-import type { RecordedMessage } from "../../src/config/message.js";
+import type { RecordedMessage } from "../../src/core/message.js";
 import { findDelivery, labelMessage, listMessages, selectMessages } from "../../src/report/messages.js";
 import { HOSTILE } from "./sample-runs.js";
 

@@ -3,28 +3,29 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runTest } from "../../src/spec/run-test.js";
-import type { Test } from "../../src/spec/test.js";
+import { runTest } from "../../src/config/run-test.js";
+import type { Test } from "../../src/config/test.js";
+import { workloads } from "../../src/workload/presets.js";
 import { recountFigures } from "./recount-figures.js";
 import { recountExplanations } from "./recount.js";
 
-type Settings = Partial<Test>;
+type Settings = Partial<Test<never>>;
 
 const ASYNCHRONOUS = { writeQuorum: 0, replicationDelay: "0..80" } as const;
 const NAIVE = { ...ASYNCHRONOUS, set: { failover: "naive" } } as const;
 
 const SETTINGS: readonly Settings[] = [
   { ...ASYNCHRONOUS, readFrom: "any" },
-  { ...NAIVE, workload: "unique-register", target: "leader", replicationDelay: "200..400", keys: 20 },
+  { ...NAIVE, workload: workloads.uniqueRegister({ keys: 20 }), target: "leader", replicationDelay: "200..400" },
   { mode: "quorum", readQuorum: 1, writeQuorum: 1, workload: "unique-register" },
   { ...ASYNCHRONOUS, readFrom: "any", workload: "list-append" },
-  { mode: "quorum", replicationDelay: "0..20", expect: ["linearizable"], cas: true, keys: 2 },
+  { mode: "quorum", replicationDelay: "0..20", expect: ["linearizable"], workload: workloads.register({ cas: true, keys: 2 }) },
   { mode: "gossip", expect: ["linearizable", "converges"] },
   { isolation: "read-committed", workload: "rw-register", expect: ["serializable"] },
   { mode: "abd", bug: "abd-no-write-back", replicationDelay: "0..60" },
   { ...NAIVE, workload: "list-append", target: "leader" },
   { mode: "raft", bug: "raft-no-read-index" },
-  { isolation: "snapshot", workload: "list-append", expect: ["serializable"] },
+  { isolation: "snapshot-isolation", workload: "list-append", expect: ["serializable"] },
   { mode: "sequencer", expect: ["linearizable"] },
   NAIVE,
   { mode: "raft", target: "leader", workload: "unique-register", rate: 30 },
@@ -47,7 +48,7 @@ export async function recountRun(settings: Settings): Promise<readonly string[]>
 export async function recountSimulatedRuns(runs: number, seed: number): Promise<{ readonly [title: string]: number }> {
   const counts: { [title: string]: number } = {};
   for (let i = 0; i < runs; i++) {
-    const common = { simulate: true, nodes: 3, timeLimit: "4s", rate: 200, nemesisInterval: "1s", seed: seed + i };
+    const common = { simulate: true, nodes: 3, timeLimit: "4s", rate: 200, nemesisInterval: "1s", seed: seed + i } as const;
     const titles = await recountRun({
       ...common,
       nemesis: FAULTS[i % FAULTS.length],

@@ -5,15 +5,16 @@
 
 import type { FaultEvent, Json } from "../../checker/history/event.js";
 import type { History, Operation } from "../../checker/history/operation.js";
-import type { ConvergenceDetails } from "../../checker/run/convergence-details.js";
 import type { LinearizabilityDetails } from "../../checker/linearizability/details.js";
+import type { ConvergenceDetails } from "../../checker/run/convergence-details.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
 import type { Verdict } from "../../checker/verdict.js";
-import type { FaultSchedule, RunConfig } from "../../src/config/config.js";
-import type { ReferenceTestConfig } from "../../src/config/flags.js";
+import type { FaultSchedule, RunConfig } from "../../src/core/test-spec.js";
 import { describeReferenceStore } from "../../src/reference/database.js";
+import { configureStore } from "../../src/reference/settings.js";
 import type { ReportInput, RunVerdict } from "../../src/report/report.js";
+import { workloads } from "../../src/workload/presets.js";
 
 /** Creates a random number generator: mulberry32. */
 const createRandom = (seed: number): (() => number) => {
@@ -157,24 +158,19 @@ export const FAULTS = [
   { kind: "partition", from: 22, to: 25.5 },
 ] as const;
 
-const TEST: Omit<RunConfig, "database"> & ReferenceTestConfig = {
-  format: 1,
+const describeStore = (settings: { readonly [name: string]: unknown }) =>
+  describeReferenceStore(configureStore(settings, {}, []));
+const { options = {}, description = [] } = workloads.register();
+
+export const CONFIG: RunConfig = {
+  format: 2,
   id: "20261121T091405-register-quorum-7",
   version: "0.1.0",
   startedAt: "2026-11-21T09:14:05.120Z",
   seed: 7,
   nodes: ["n1", "n2", "n3", "n4", "n5"],
-  protocol: {
-    mode: "quorum",
-    readQuorum: 1,
-    writeQuorum: 1,
-    versioning: "lww",
-    readRepair: false,
-    replicationDelayMs: null,
-    quorumTimeoutMs: 500,
-  },
-  fsync: false,
-  workload: { name: "register", keys: 5, values: 5, skew: 0, opsPerKey: null },
+  database: describeStore({ mode: "quorum", readQuorum: 1, writeQuorum: 1, readRepair: false, fsync: false }),
+  workload: { name: "register", isBuiltIn: true, options, description, check: { name: "register" } },
   concurrency: 10,
   timeLimitMs: 30_000,
   rate: null,
@@ -184,8 +180,6 @@ const TEST: Omit<RunConfig, "database"> & ReferenceTestConfig = {
   command:
     "kvtest run --workload register --mode quorum --read-quorum 1 --write-quorum 1 --nemesis partition,kill,pause --seed 7 --time-limit 30",
 };
-
-export const CONFIG: RunConfig = { ...TEST, database: describeReferenceStore(TEST) };
 
 const PLAN: FaultSchedule = {
   format: 1,
@@ -442,15 +436,7 @@ export const validRun = (): ReportInput => {
       id: "20261121T091501-register-leader-8",
       seed: 8,
       timeLimitMs: 10_000,
-      protocol: {
-        mode: "leader",
-        leader: "n1",
-        writeQuorum: 2,
-        readFrom: "leader",
-        readQuorum: 3,
-        replicationDelayMs: [0.1, 1000],
-        quorumTimeoutMs: 500,
-      },
+      database: describeStore({ mode: "leader", writeQuorum: 2, replicationDelay: "0.1..1000" }),
       nemesis: { faults: ["partition", "kill"], partitions: ["halves"], intervalMs: 4000 },
       claims: ["linearizable", "converges"],
     },

@@ -3,7 +3,9 @@ import type { Json } from "../../checker/history/event.js";
 import type { History, Operation } from "../../checker/history/operation.js";
 import { readHistory } from "../../checker/history/reader.js";
 import { judgeHistory } from "../../checker/judge.js";
-import type { RecordedMessage } from "../../src/config/message.js";
+import type { RecordedMessage } from "../../src/core/message.js";
+import { describeReferenceStore } from "../../src/reference/database.js";
+import type { ProtocolConfig } from "../../src/replica/protocol/wire.js";
 import { renderReportParts } from "../../src/report/render.js";
 import type { ReportInput } from "../../src/report/report-input.js";
 import { sentenceText } from "../../src/report/sentence.js";
@@ -11,13 +13,21 @@ import { describeViolations } from "../../src/report/violations.js";
 import { CONFIG } from "./sample-runs.js";
 import { brokenRun } from "./transactions.js";
 import { WORKLOADS } from "./workloads.js";
-import { describeReferenceStore } from "../../src/reference/database.js";
-import type { ProtocolConfig } from "../../src/replica/protocol/wire.js";
 
 function configWith(protocol: ProtocolConfig): typeof CONFIG {
-  const store = { nodes: ["n1", "n2", "n3"], protocol };
-  return { ...CONFIG, ...store, database: describeReferenceStore(store) };
+  const nodes = ["n1", "n2", "n3"];
+  return { ...CONFIG, nodes, database: describeReferenceStore({ nodes, protocol, fsync: false, given: {} }) };
 }
+
+const PROTOCOL = {
+    mode: "leader",
+    leader: "n1",
+    writeQuorum: 0,
+    readFrom: "any",
+    readQuorum: 1,
+    replicationDelayMs: null,
+    quorumTimeoutMs: 500,
+  } as const;
 
 const MS = 1e6;
 
@@ -38,17 +48,8 @@ const historyOf = (calls: readonly Call[], faults: History["faults"] = []): Hist
 
 const inputOf = (history: History, messages: readonly RecordedMessage[] = []): ReportInput => {
   const options = { claims: ["linearizable"], plannedFaults: [], allowVacuous: true, convergenceTimeoutMs: 0 } as const;
-  const protocol = {
-    mode: "leader",
-    leader: "n1",
-    writeQuorum: 0,
-    readFrom: "any",
-    readQuorum: 1,
-    replicationDelayMs: null,
-    quorumTimeoutMs: 500,
-  } as const;
   return {
-    config: configWith(protocol),
+    config: configWith(PROTOCOL),
     schedule: null,
     history,
     verdict: judgeHistory(history, options),
@@ -280,7 +281,7 @@ test("two nodes that both reply as the leader are a split brain", () => {
       [2, "n2", "read", 2, 30, 32],
     ]),
   );
-  const protocol = { ...(input.config?.protocol as object), readFrom: "leader", failover: "naive" };
+  const protocol = { ...PROTOCOL, readFrom: "leader", failover: "naive" };
   const readingFromLeader = { ...input, config: configWith(protocol as ProtocolConfig) };
   expect(describe(readingFromLeader)).toEqual([
     [

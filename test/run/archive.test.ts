@@ -1,31 +1,28 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { createRun, listRuns, formatRunId, writeFileAtomically } from "../../src/run/archive.js";
+import type { RunConfig } from "../../src/core/test-spec.js";
+import { listRuns } from "../../src/run/archive.js";
+import { createRun, formatRunId, writeFileAtomically } from "../../src/run/create-run.js";
 import { readConfig, readVerdict } from "../../src/run/run-directory.js";
-import type { RunConfig } from "../../src/config/config.js";
-import { parseRunFlags } from "../../src/config/flags.js";
 import { freshDir } from "../cli/kvtest.js";
+import { planReference } from "../config/plan-test.js";
 
 function header(): Omit<RunConfig, "id"> {
-  const parsed = parseRunFlags({}, 7);
-  if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-  const database = { name: "store", version: null, settings: [], logs: "none", hasOwnClient: true } as const;
   return {
-    database,
-    format: 1,
+    format: 2,
     version: "0",
     startedAt: "2026-01-02T03:04:05.678Z",
     command: "kvtest run",
-    ...parsed.value,
+    ...planReference({}, 7).test,
   };
 }
 
 const schedule = { format: 1, faults: [] } as const;
 
 test("run IDs sort by time and contain the settings", () => {
-  expect(formatRunId(new Date("2026-01-02T03:04:05.678Z"), ["register", "leader", "calm", "s7"])).toBe(
-    "20260102T030405Z-register-leader-calm-s7",
+  expect(formatRunId(new Date("2026-01-02T03:04:05.678Z"), ["register", "reference", "no-faults", "s7"])).toBe(
+    "20260102T030405Z-register-reference-no-faults-s7",
   );
 });
 

@@ -1,22 +1,21 @@
 import { expect, test } from "vitest";
 import { readScript } from "../../nemesis/index.js";
-import { parseRunFlags } from "../../src/config/flags.js";
-import { findUnsupportedFaults } from "../../src/spec/fault-schedule.js";
+import { findUnsupportedFaults } from "../../src/config/fault-schedule.js";
+import { planReference } from "../config/plan-test.js";
 
 /** The reasons why this mode does not support the faults. */
 function problemsOf(mode: string, script: string): readonly string[] {
-  const test = parseRunFlags({ mode, workload: "register" }, 1);
-  if (!test.ok) throw new Error(test.problems.join("; "));
-  const { nodes, timeLimitMs } = test.value;
+  const { test, database } = planReference({ mode });
+  const { nodes, timeLimitMs } = test;
   const faults = readScript(script, { nodes, durationMs: timeLimitMs });
   if (!faults.ok) throw new Error(faults.problems.map(({ text }) => text).join("; "));
-  return findUnsupportedFaults(test.value, faults.faults);
+  return findUnsupportedFaults(test, database.support, faults.faults);
 }
 
 test("faults after an election or at the leader require a mode that has one", () => {
   const election = "at 1s after election kill leader for 1s\n";
   expect(problemsOf("raft", election)).toEqual([]);
-  expect(problemsOf("leader", election)).toEqual(["after election: --mode leader has no elections"]);
+  expect(problemsOf("leader", election)).toEqual(["after election: there are no elections, because n1 always leads"]);
   expect(problemsOf("abd", election)).toEqual([expect.stringContaining("the system does not report its leader")]);
   expect(problemsOf("raft", "at 1s isolate leader for 1s\n")).toEqual([]);
 });

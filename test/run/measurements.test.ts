@@ -4,9 +4,10 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { parseRunFlags, type RunFlags } from "../../src/config/flags.js";
 import { readCheckerDetails } from "../../src/report/findings.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
+import { planReference } from "../config/plan-test.js";
+import { storeOf } from "../reference/simulate.js";
 
 const dir = freshDir();
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
@@ -94,7 +95,7 @@ test.each([
 ])(
   "with delays of 0 to 1000 ms and default timeouts, a quorum of %i of 5 followers takes %i ms",
   async (quorum, ms) => {
-    const load = "--keys 200 --mix write=100 --concurrency 100 --rate 80 --time-limit 10 --allow-vacuous";
+    const load = "--set workload.keys=200 --set workload.mix=write:100 --concurrency 100 --rate 80 --time-limit 10 --allow-vacuous";
     const { write } = await simulate(`--nodes 6 --write-quorum ${quorum} --replication-delay 0..1000 ${load}`);
     expectWithinTenth(write.latency?.p50.ms, ms);
     expect(write).toMatchObject({ info: 0, availability: 1 });
@@ -134,12 +135,11 @@ test("clients far from a cut-off data centre stay available", async () => {
 });
 
 test("default timeouts grow with the delays, and given ones do not", () => {
-  const parse = (flags: RunFlags) => parseRunFlags({ mode: "raft", ...flags }, 1);
-  expect(parse({ replicationDelay: "0..1000" })).toMatchObject({
-    value: { timeoutMs: 5000, protocol: { quorumTimeoutMs: 2500, electionTimeoutMs: [1500, 3000] } },
-  });
-  expect(parse({ datacenters: "eu=2,us=1", wanDelay: "eu-us=1000" })).toMatchObject({ value: { timeoutMs: 5500 } });
-  expect(parse({ replicationDelay: "0..1000", timeout: "700", set: ["quorum-timeout=300"] })).toMatchObject({
-    value: { timeoutMs: 700, protocol: { quorumTimeoutMs: 300 } },
-  });
+  const parse = (flags: object) => {
+    const { test: planned } = planReference({ mode: "raft", ...flags });
+    return { ...planned, ...storeOf(planned) };
+  };
+  expect(parse({ replicationDelay: "0..1000" })).toMatchObject({ timeoutMs: 5000, protocol: { quorumTimeoutMs: 2500, electionTimeoutMs: [1500, 3000] } });
+  expect(parse({ datacenters: "eu=2,us=1", wanDelay: "eu-us=1000" })).toMatchObject({ timeoutMs: 5500 });
+  expect(parse({ replicationDelay: "0..1000", timeout: "700", set: ["quorum-timeout=300"] })).toMatchObject({ timeoutMs: 700, protocol: { quorumTimeoutMs: 300 } });
 });

@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
-import { type DatabaseClient, type DatabaseDefinition, DefiniteError, runTest, type Test } from "../../src/index.js";
+import { type DatabaseClient, type DatabaseDefinition, DefiniteError, runTest, type Test, workloads } from "../../src/index.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 
 /** A node must accept connections to count as running. */
@@ -41,7 +41,7 @@ function createWatchService(bug: WatchBug | null, isCompacted?: (n: number) => b
   });
 }
 
-const WATCH = { workload: "watch", rate: 1000, timeLimit: "2s" };
+const WATCH = { workload: "watch", rate: 1000, timeLimit: "2s" } as const;
 
 test("watch: a correct service passes, with reconnects and with compaction", async () => {
   expect((await run(createWatchService(null), WATCH)).summary).toMatch(/^valid: 4 subscribers .* [1-9]\d* reconnect/);
@@ -100,14 +100,14 @@ function createLockService(bug: LockBug | null, stallMs = 0): () => DatabaseClie
   });
 }
 
-const LOCK = { workload: "lock", rate: 1000, lease: 200 };
+const LOCK = { workload: workloads.lock({ lease: 200 }), rate: 1000 };
 
 test("lock: a correct service passes with fencing, although holders outlast their leases", async () => {
   expect((await run(createLockService(null, 400), LOCK)).summary).toMatch(/^valid: .*increasing fencing tokens/);
 });
 
 test("lock: without fencing the same service fails, if that is expected of it", async () => {
-  const unfenced = { ...LOCK, fencing: false };
+  const unfenced = { ...LOCK, workload: workloads.lock({ lease: 200, fencing: false }) };
   expect((await run(createLockService(null, 400), unfenced)).summary).toMatch(/^unknown: .*promises nothing/);
   const { summary } = await run(createLockService(null, 400), { ...unfenced, expect: "lock" });
   expect(summary).toMatch(/^invalid: lock: .*without fencing nothing stops a holder/);
@@ -177,7 +177,7 @@ test.each([
 
 test("a workload is refused if the client lacks its methods", async () => {
   await expect(run(() => ({ write: async () => undefined }), WATCH)).rejects.toThrow(
-    /requires a client with write and watch/,
+    /requires a client with watch, which service does not have/,
   );
-  await expect(runTest({ database: "reference", ...WATCH })).rejects.toThrow(/requires --db/);
+  await expect(runTest({ database: "reference", ...WATCH })).rejects.toThrow(/requires a client with watch, which reference store/);
 });

@@ -1,7 +1,7 @@
 /** Run directories can be shared: they hold no passwords, and those of strangers disclose no files. */
 
 import { expect, test } from "vitest";
-import { repeatCommand } from "../../src/cli/repeat-command.js";
+import { repeatCommand } from "../../src/cli/run-command.js";
 import { hideSecrets } from "../../src/core/secrets.js";
 
 test.each([

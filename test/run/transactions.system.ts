@@ -35,8 +35,8 @@ test("serializable list-append is valid under partition and kill, and kvtest che
   const { exitCode, verdict } = await runUntil(isDecided, [
     "--workload",
     "list-append",
-    "--max-writes-per-key",
-    "20",
+    "--set",
+    "workload.max-writes-per-key=20",
     "--nemesis",
     "partition,kill",
     "--time-limit",
@@ -61,7 +61,7 @@ test("serializable list-append is valid under partition and kill, and kvtest che
 });
 
 test("snapshot isolation allows write skew, which violates only serializability", async () => {
-  const flags = ["--workload", "list-append", "--isolation", "snapshot", "--time-limit", "3"];
+  const flags = ["--workload", "list-append", "--isolation", "snapshot-isolation", "--time-limit", "3"];
   const { exitCode, verdict } = await runUntil(isInvalid, [...flags, "--expect", "strict-serializable"]);
   expect([exitCode, verdict.status]).toEqual([1, "invalid"]);
   // The cycle of a write skew sometimes includes a real-time dependency.

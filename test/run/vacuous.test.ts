@@ -7,27 +7,24 @@ import { expect, test } from "vitest";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
-import { type Fault, FAULT_KINDS, type System } from "../../nemesis/index.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
+import { type Fault, FAULT_KINDS, type System } from "../../nemesis/index.js";
+import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import type { TestCluster } from "../../src/core/test-cluster.js";
-import type { FaultSchedule } from "../../src/config/config.js";
-import { parseRunFlags } from "../../src/config/flags.js";
-import { describeClients, REFERENCE_STORE } from "../../src/reference/database.js";
+import type { FaultSchedule } from "../../src/core/test-spec.js";
+import { describeClients } from "../../src/reference/database.js";
+import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
 import { HistoryWriter } from "../../src/run/history-writer.js";
 import { createJudgeOptions } from "../../src/run/judge-options.js";
 import { runPhases } from "../../src/run/phases.js";
-import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
+import { planReference } from "../config/plan-test.js";
 import { FAULTS, createNoOpSystem, nodes } from "../nemesis/no-op-system.js";
-import { SILENT_OBSERVER } from "../../src/run/observer.js";
+import { storeOf } from "../reference/simulate.js";
 
 /** Runs two simulated nodes with one fault, which is injected into `system` if given. */
 async function runWith(fault: Fault, system?: System): Promise<(allowVacuous: boolean) => RunVerdict> {
-  const parsed = parseRunFlags(
-    { mode: "leader", nodes: "2", timeLimit: "2", rate: "100", seed: "1", simulate: true },
-    0,
-  );
-  if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-  const config = parsed.value;
+  const planned = planReference({ mode: "leader", nodes: "2", timeLimit: "2", rate: "100", simulate: true });
+  const config = { ...planned.test, ...storeOf(planned.test) };
   const schedule: FaultSchedule = { format: 1, faults: [{ id: "f1", atMs: 300, forMs: 500, fault }] };
   const cluster = new SimulatedCluster({ nodes: config.nodes, protocol: config.protocol, seed: config.seed });
   const testCluster: TestCluster = {
@@ -49,11 +46,10 @@ async function runWith(fault: Fault, system?: System): Promise<(allowVacuous: bo
   };
   await cluster.drive(
     runPhases({
-      config,
+      ...planned,
       schedule,
       cluster: testCluster,
       clients: describeClients(config, cluster),
-      code: { database: REFERENCE_STORE },
       history: journal,
       ...quiet,
     }),

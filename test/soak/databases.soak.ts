@@ -15,7 +15,7 @@ const readme = join(repoRoot, "src/database/README.md");
 const HEAD = "| command | version | result | s |\n| --- | --- | --- | ---: |\n";
 
 const commandOf = (name: string, flags: string): string => `\`kvtest run ${`--db ${name} ${flags}`.trim()}\``;
-const ORDER = Object.entries(DATABASES).flatMap(([name, { results }]) =>
+const ORDER = [...DATABASES].flatMap(([name, { results }]) =>
   results.map((one) => commandOf(name, one.flags)),
 );
 
@@ -29,7 +29,7 @@ function updateTable(command: string, cells: readonly string[]): void {
   writeFileSync(readme, `${before}${HEAD}${sorted.join("\n")}\n${after.slice(table.length)}`);
 }
 
-describe.each(Object.entries(DATABASES))("%s", (name, { results }) => {
+describe.each([...DATABASES])("%s", (name, { results }) => {
   test.skipIf(missingFor(name)).each(results)("$flags: $found", async ({ flags, found }) => {
     const words = (flags.match(/"[^"]*"|\S+/g) ?? []).map((word) => word.replaceAll('"', ""));
     const wanted = found === null ? isDecided : isInvalid;

@@ -103,7 +103,7 @@ const findSharedMemory = (pids: readonly string[]): readonly string[] =>
   );
 
 describe.skipIf(noClock)("clocks by libfaketime", () => {
-  const bump = { nemesis: "clock", faultParam: ["clock.skews=bump", "clock.offset=20000..90000"] };
+  const bump = { nemesis: "clock", set: ["clock.skews=bump", "clock.offset=20000..90000"] };
 
   test("change the clock that the node reads, and a store that does not use it is valid", async () => {
     const { verdict, because, ends, dir } = await runUntil("valid", { hardware: CLOCK, run: bump });
@@ -133,7 +133,7 @@ describe.skipIf(noClock)("clocks by libfaketime", () => {
 });
 
 describe.skipIf(noCalls)("disks by libfiu", () => {
-  const failing = { nemesis: "disk", faultParam: ["disk.failures=full,read-only,errors", "disk.rate=0.9..1"] };
+  const failing = { nemesis: "disk", set: ["disk.failures=full,read-only,errors", "disk.rate=0.9..1"] };
 
   test("are counted by the node, and a store that handles the errors is valid", async () => {
     const { verdict, because, ends, dir } = await runUntil("valid", { hardware: CALLS, run: failing });
@@ -146,7 +146,7 @@ describe.skipIf(noCalls)("disks by libfiu", () => {
   test("are detected in the node's log without diskHits", async () => {
     // Writes to the log fail as well, so the fault affects only fsync.
     const run = { ...failing, faults: "fsync.yaml" };
-    const dir = project({ hardware: { disk: "libfiu" }, run: { ...run, nemesis: undefined, faultParam: undefined } });
+    const dir = project({ hardware: { disk: "libfiu" }, run: { ...run, nemesis: undefined, set: undefined } });
     writeFileSync(join(dir, "fsync.yaml"), "- at 1s disk n1 errors=fsync for 1s\n");
     const { stdout, stderr } = await kvtest(["ci", "--json"], dir);
     expect(JSON.parse(stdout || "{}"), stderr).toMatchObject({ passed: 1 });
@@ -165,7 +165,7 @@ describe.skipIf(noCalls)("disks by libfiu", () => {
 test.skipIf(noMount)("a small disk fills up, is emptied again, and is unmounted after the run", async () => {
   const { verdict, because, ends, dir } = await runUntil("valid", {
     hardware: { disk: { tmpfsMb: 4 } },
-    run: { nemesis: "disk", faultParam: "disk.failures=full" },
+    run: { nemesis: "disk", set: "disk.failures=full" },
   });
   expect(verdict, because).toBe("valid");
   expect(ends.length).toBeGreaterThan(0);
@@ -177,7 +177,7 @@ test.skipIf(noMount)("a small disk fills up, is emptied again, and is unmounted 
 test.skipIf(noMount || noClock)(
   "after kvtest is killed during a run, heal leaves no mount, no shared memory and no node",
   async () => {
-    const run = { nemesis: "clock,disk", faultParam: "disk.failures=full", timeLimit: "20s", nemesisInterval: "1s" };
+    const run = { nemesis: "clock,disk", set: "disk.failures=full", timeLimit: "20s", nemesisInterval: "1s" };
     const dir = project({ hardware: { ...CLOCK, disk: { tmpfsMb: 4 } }, run });
     const harness = spawn(process.execPath, [program, "ci", "--verbose"], {
       cwd: dir,
@@ -230,7 +230,7 @@ const expectRejected = async (
 
 describe("unsupported faults are rejected with a reason before the start", () => {
   test("hardware faults that the database does not declare", async () => {
-    const errors = await expectRejected({ run: { nemesis: "clock,disk", faultParam: "disk.failures=full" } });
+    const errors = await expectRejected({ run: { nemesis: "clock,disk", set: "disk.failures=full" } });
     expect(errors).toContain(
       "notebook: clock: no way to set the clock of a node (the database definition has no hardware.clock)",
     );
@@ -244,11 +244,11 @@ describe("unsupported faults are rejected with a reason before the start", () =>
   });
 
   test.skipIf(noCalls)("an unsupported disk failure, and two incompatible libraries", async () => {
-    const errors = { nemesis: "disk", faultParam: "disk.failures=errors" };
+    const errors = { nemesis: "disk", set: "disk.failures=errors" };
     expect(await expectRejected({ hardware: { disk: { tmpfsMb: 4 } }, run: errors })).toContain(
       "unsupported disk failure: errors (supported: full, slow)",
     );
-    const torn = { nemesis: "damage", faultParam: "damage.kinds=lose-unsynced" };
+    const torn = { nemesis: "damage", set: "damage.kinds=lose-unsynced" };
     expect(await expectRejected({ run: torn }, { PATH: "/nowhere" })).toContain("unsupported damage: lose-unsynced");
     if (noClock) return;
     const both = { nemesis: "clock,disk" };

@@ -1,15 +1,14 @@
 /** Compares the decisions about isolation levels with their axioms, on many small histories. Takes some minutes. */
 
 import { expect, test } from "vitest";
-import { fromEvents } from "../checker/isolation/txns.js";
 import type { TransactionWorkload, TxnHistory } from "../../checker/history/transaction-columns.js";
-import { parseRunFlags } from "../../src/config/flags.js";
 import { limit } from "../../src/workload/bounds.js";
-import { simulateHistory } from "../workload/simulate-generator.js";
-import { transactionalStore, type TxnAnomaly } from "../workload/transactional-store.js";
-import { createWorkload } from "../../src/workload/workload.js";
+import { WORKLOADS as PRESETS } from "../../src/workload/presets.js";
 import { compareWithAxioms } from "../checker/isolation/decisions.js";
 import { smallHistories } from "../checker/isolation/random-history.js";
+import { fromEvents } from "../checker/isolation/txns.js";
+import { simulateHistory } from "../workload/simulate-generator.js";
+import { transactionalStore, type TxnAnomaly } from "../workload/transactional-store.js";
 
 const SEED = Number(process.env["SEED"] ?? 1);
 const WORKLOADS = ["list-append", "rw-register"] as const;
@@ -33,9 +32,8 @@ test.each(cases)("%s: 2,000 histories of a store with %s transactions", (workloa
 /** Seven transactions of three clients on two keys can have every anomaly, and the axioms can still be evaluated. */
 function* simulatedHistories(workload: TransactionWorkload, kind: TxnAnomaly, count: number): Iterable<TxnHistory> {
   for (let seed = SEED; seed < SEED + count; seed++) {
-    const parsed = parseRunFlags({ workload, keyCount: "2", keyDist: "uniform" }, seed);
-    if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-    const { main, mapping } = createWorkload(parsed.value.workload, { seed, concurrency: 3 });
+    const { generator, mapping } = PRESETS.get(workload)!({ keyCount: 2, keyDist: "uniform" });
+    const main = generator!({ seed, concurrency: 3 });
     const store = transactionalStore({ seed, mapping: mapping!, lost: 0.03, anomaly: { kind, share: 0.3 } });
     yield fromEvents(simulateHistory(limit(7, main), store, { concurrency: 3 }), workload);
   }

@@ -7,8 +7,9 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/index.js";
-import { MATRIX_FAULTS } from "../../src/config/mode-claims.js";
-import { toArguments } from "../../src/experiment/settings.js";
+import { formatOptions } from "../../src/config/options.js";
+import { toOptions } from "../../src/experiment/settings.js";
+import { MATRIX_FAULTS } from "../../src/reference/modes/claims.js";
 import { readHistoryFile } from "../../src/run/history-file.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { findProperties, isAnyViolated, type MatrixOutcome } from "../replica/matrix/outcome.js";
@@ -25,8 +26,8 @@ test("no configuration violates what it promises", { timeout: 6 * 3_600_000 }, a
   const outcomes: MatrixOutcome[] = [];
   for (const [setting, { row, fault }] of cells.entries())
     for (let repeat = 0; repeat < seeds; repeat++) {
-      const flags = { ...COMMON_FLAGS, timeLimit: "2", ...toSetting(row, fault), seed: String(1 + repeat), out };
-      const ended = await kvtestHere(["run", ...toArguments(flags), ...(simulated ? ["--simulate"] : []), "--json"]);
+      const flags = { ...COMMON_FLAGS, timeLimit: "2", ...toSetting(row, fault), seed: String(1 + repeat) };
+      const ended = await kvtestHere(["run", ...formatOptions(toOptions(flags)), "--out", out, ...(simulated ? ["--simulate"] : []), "--json"]);
       expect(ended.exitCode, ended.stderr).toBeLessThanOrEqual(2);
       const { dir, ...verdict } = JSON.parse(ended.stdout) as RunVerdict & { readonly dir: string };
       const read = await readHistoryFile(join(dir, "history.jsonl"), { allowTruncatedTail: false });

@@ -38,7 +38,7 @@ test("membership changes of the ring take effect while clients write, and the qu
     "--set",
     "replicas=3",
     "--nemesis",
-    "membership",
+    "remove",
     "--expect",
     "fresh,converges",
   );
@@ -50,7 +50,7 @@ test("membership changes of the ring take effect while clients write, and the qu
 });
 
 test("raft stays linearizable while voters are removed and added", async () => {
-  const { ends } = await runValid("--mode", "raft", "--nodes", "5", "--nemesis", "membership");
+  const { ends } = await runValid("--mode", "raft", "--nodes", "5", "--nemesis", "remove");
   for (const { f, value } of ends) expect([f, value.effective]).toEqual(["remove", true]);
 });
 
@@ -78,6 +78,6 @@ test("unsupported promotions and membership changes are rejected before the star
   expect(await expectRejected("--mode", "raft", "--nemesis", "promote")).toContain(
     "the system cannot change its leader",
   );
-  const fixedMembers = await expectRejected("--mode", "quorum", "--nemesis", "membership");
+  const fixedMembers = await expectRejected("--mode", "quorum", "--nemesis", "remove");
   expect(fixedMembers).toContain("remove: the system cannot change its members");
 });

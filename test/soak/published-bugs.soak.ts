@@ -75,7 +75,7 @@ const ROWS: readonly Row[] = [
   },
   {
     name: "etcd 3.5.16",
-    options: "--db etcd --workload lock --no-fencing --expect lock",
+    options: "--db etcd --workload lock --set workload.fencing=off --expect lock",
     symptom: /^lock/,
     affected: ETCD_3_5_16,
     control: { options: "--db etcd --workload lock" },

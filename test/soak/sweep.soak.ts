@@ -9,7 +9,7 @@ import { freshDir, kvtest } from "../cli/kvtest.js";
 type SweepOutput = SweepReport & { readonly dir: string };
 
 const QUORUMS = ["sweep", "--mode", "quorum", "--nodes", "3", "--read-quorum", "1..2", "--write-quorum", "1..2"];
-const CALM = ["--set", "read-repair=off", "--replication-delay", "0..100", "--keys", "20", "--rate", "300"];
+const CALM = ["--set", "read-repair=off", "--replication-delay", "0..100", "--set", "workload.keys=20", "--rate", "300"];
 
 test.each([
   ["quorum", /^Use R=2 W=2$/],

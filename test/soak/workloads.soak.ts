@@ -1,14 +1,11 @@
 /** Transactional workloads on real clusters, with sufficient and insufficient isolation. */
 
 import { expect, test } from "vitest";
-import type { RunVerdict } from "../../checker/judge.js";
-import { checkerForWorkload } from "../../checker/judge.js";
-import { methodsOf, WORKLOAD_NAMES } from "../../src/workload/workload.js";
+import { type RunVerdict, checkerForWorkload } from "../../checker/judge.js";
+import { WORKLOADS } from "../../src/workload/presets.js";
 import { repeatUntil, freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
 
-const TRANSACTIONAL = WORKLOAD_NAMES.filter(
-  (name) => checkerForWorkload(name) !== null && methodsOf({ name }) === null,
-);
+const TRANSACTIONAL = [...WORKLOADS.values()].map((preset) => preset()).flatMap(({ mapping, check }) => (mapping && check ? check.name : []));
 
 type RunResult = readonly [exitCode: number | undefined, because: string, witness: readonly number[]];
 

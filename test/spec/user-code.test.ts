@@ -5,7 +5,7 @@ import { runTest, type Test } from "../../src/index.js";
 import "../../src/vitest.js";
 import { freshDir } from "../cli/kvtest.js";
 
-const SIMULATED = { database: "reference", simulate: true, timeLimit: 1, seed: 1 };
+const SIMULATED = { database: "reference", simulate: true, timeLimit: 1, seed: 1 } as const;
 
 test("a checker that throws makes the run unknown, and its stack trace is kept", async () => {
   const check = (): never => {
@@ -31,5 +31,5 @@ test("a fault of a user that cannot be undone makes the run unknown", async () =
 });
 
 test("all problems of a test are reported before anything starts", async () => {
-  await expect(runTest({ database: "etdc", timeLimt: 1 } as Test)).rejects.toThrow(/timeLimt[^]*etdc/);
+  await expect(runTest({ database: "etdc", timeLimt: 1 } as unknown as Test)).rejects.toThrow(/timeLimt[^]*etdc/);
 });

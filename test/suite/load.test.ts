@@ -1,9 +1,11 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { formatBuiltInSuite } from "../../src/init/files.js";
+import { loadSuite, type Suite } from "../../src/config/suite.js";
+import type { DefinedDatabase } from "../../src/adapter/database.js";
+import { UsageError } from "../../src/core/usage-error.js";
 import { DATABASES } from "../../src/database/catalogue.js";
-import { type LoadedSuite, loadSuite } from "../../src/suite/load.js";
+import { formatBuiltInSuite } from "../../src/init/files.js";
 import { freshDir } from "../cli/kvtest.js";
 
 async function load(name: string, text: string) {
@@ -11,15 +13,19 @@ async function load(name: string, text: string) {
   writeFileSync(join(dir, name), text);
   return loadSuite(dir, 100);
 }
-const loadValid = async (name: string, text: string): Promise<LoadedSuite> => {
-  const found = await load(name, text);
-  if (!found.ok) throw new Error(found.problems.join("\n"));
-  return found.loaded;
-};
-const problemsOf = async (name: string, text: string): Promise<readonly string[]> => {
-  const found = await load(name, text);
-  return found.ok ? [] : found.problems;
-};
+/** The lines of the error below its heading. */
+const problemsOf = (name: string, text: string): Promise<readonly string[]> =>
+  load(name, text).then(
+    () => [],
+    (error: unknown) => {
+      if (!(error instanceof UsageError)) throw error;
+      return error.message
+        .split("\n")
+        .slice(1)
+        .map((line) => line.trim());
+    },
+  );
+const chosenOf = ({ tests }: Suite) => (tests[0]!.planned.database as DefinedDatabase).chosen;
 
 const YAML = `# a suite
 run: { nodes: 3, time-limit: 2s }
@@ -35,37 +41,46 @@ tests:
 `;
 
 test("a suite in YAML is parsed, and its tests override the common flags", async () => {
-  const { suite, lineOf } = await loadValid("kvtest.config.yaml", YAML);
+  const suite = await load("kvtest.config.yaml", YAML);
   expect(suite.tests).toMatchObject([
     {
       name: "calm",
-      code: { database: { name: "the reference store" } },
       expected: "valid",
       unknown: "retry",
       retries: 2,
       isSeeded: false,
-      test: {
-        seed: 100,
-        nodes: ["n1", "n2", "n3"],
-        timeLimitMs: 2000,
-        claims: ["linearizable", "converges"],
-        nemesis: { faults: [] },
+      planned: {
+        test: {
+          database: { name: "reference" },
+          seed: 100,
+          nodes: ["n1", "n2", "n3"],
+          timeLimitMs: 2000,
+          claims: ["linearizable", "converges"],
+          nemesis: { faults: [] },
+        },
       },
     },
     {
       name: "partition",
       expected: "invalid",
       isSeeded: true,
-      test: { seed: 7, nemesis: { faults: ["partition", "kill"] } },
-      expect: [{ kind: "claim" }, { kind: "limit", during: "partition" }],
+      planned: {
+        test: {
+          seed: 7,
+          nemesis: { faults: ["partition", "kill"] },
+          claims: ["linearizable"],
+          limits: ["p99 < 50ms during partition"],
+        },
+      },
+      expect: ["linearizable", "p99 < 50ms during partition"],
     },
   ]);
-  expect([lineOf(0), lineOf(1)]).toEqual([5, 6]);
+  expect(suite.tests.map(({ line }) => line)).toEqual([5, 6]);
 });
 
-test.each(Object.entries(DATABASES))("the suite that kvtest init --db %s writes is valid", async (name, database) => {
-  const { suite } = await loadValid("kvtest.config.yaml", formatBuiltInSuite(name, database));
-  expect(suite.tests.map(({ code }) => code.database.name)).toEqual(Array(4).fill(name));
+test.each([...DATABASES])("the suite that kvtest init --db %s writes is valid", async (name, database) => {
+  const suite = await load("kvtest.config.yaml", formatBuiltInSuite(name, database));
+  expect(suite.tests.map(({ planned }) => planned.test.database.name)).toEqual(Array(4).fill(name));
 });
 
 test("all problems are reported with their lines", async () => {
@@ -76,9 +91,9 @@ tests:
     expect: linearisable
 `;
   expect(await problemsOf("kvtest.config.yaml", text)).toEqual([
+    expect.stringMatching(/^line 1: unknown: .*"fail"\|"retry"\|"pass"/),
     'line 2: database.start: Unrecognized key: "arg"',
     expect.stringMatching(/^line 2: database\.http\.read\.path: expected a path that begins with/),
-    expect.stringMatching(/^line 1: unknown: .*"fail"\|"retry"\|"pass"/),
   ]);
   const values = `run: { nodes: 3, color: red }
 tests:
@@ -95,11 +110,11 @@ tests:
     expect.stringMatching(/^line 1: run\.color: color: unknown option \(expected one of workload, /),
     expect.stringMatching(/^line 7: tests\[0\]\.expect\[0\]: "linearisable": expected a claim/),
     expect.stringMatching(/^line 8: tests\[0\]\.expect\[1\]: "p99 < 3 parsecs"/),
+    expect.stringMatching(/^line 9: tests\[1\]\.name: duplicate name "one" \(already used by tests\[0\]\)/),
+    expect.stringMatching(/^line 10: tests\[1\]\.run\.json: not supported in a suite \(use kvtest ci --json\)/),
+    expect.stringMatching(/^line 10: tests\[1\]\.run\.read-repair: read-repair: unknown option/),
     expect.stringMatching(/^line 4: tests\[0\]\.run: invalid value for --write-quorum: "9" \(expected 0\.\.2/),
     expect.stringMatching(/^line 4: tests\[0\]\.run: invalid value for --nemesis: "floods"/),
-    expect.stringMatching(/^line 10: tests\[1\]\.run\.json: json: not supported in a suite \(use kvtest ci --json\)/),
-    expect.stringMatching(/^line 10: tests\[1\]\.run\.read-repair: read-repair: unknown option/),
-    expect.stringMatching(/^line 9: tests\[1\]\.name: duplicate name "one" \(already used by tests\[0\]\)/),
   ]);
   expect(await problemsOf("kvtest.config.yaml", "tests:\n  - name: [\n")).toEqual([
     expect.stringMatching(/^line \d: /),
@@ -126,10 +141,9 @@ tests:
     expect.stringContaining("tests[0].run: --mode applies to the reference store only, not to notes"),
     expect.stringContaining("tests[1].run: --workload bank requires a client with transact"),
   ]);
-  const { suite } = await loadValid("kvtest.config.yml", `${OWN}\ntests: [{ name: four }]\n`);
+  const suite = await load("kvtest.config.yml", `${OWN}\ntests: [{ name: four }]\n`);
   expect(suite.tests[0]).toMatchObject({
-    code: { database: { name: "notes" } },
-    test: { nodes: ["n1", "n2", "n3"], protocol: { mode: "external", database: "notes" } },
+    planned: { test: { nodes: ["n1", "n2", "n3"], database: { name: "notes" } } },
   });
 });
 
@@ -143,10 +157,10 @@ const client = (): DatabaseClient => ({
 const database = defineDatabase({ name: "in code", start: ({ name, port }) => ({ command: "x", args: [name, String(port)] }), client });
 export default defineConfig({ database, tests: [{ name: "typed" as string, expect: "linearizable" }] });
 `;
-  const { suite, lineOf } = await loadValid("kvtest.config.ts", text);
-  expect(suite.tests[0]).toMatchObject({ name: "typed", code: { database: { name: "in code" } } });
-  expect(lineOf(0)).toBeNull();
-  expect(suite.tests[0]?.code.database.programs?.definition.client).toBeTypeOf("function");
+  const suite = await load("kvtest.config.ts", text);
+  expect(suite.tests[0]).toMatchObject({ name: "typed", planned: { test: { database: { name: "in code" } } } });
+  expect(suite.tests[0]?.line).toBeNull();
+  expect(chosenOf(suite).definition.client).toBeTypeOf("function");
 });
 
 test("a module that throws or exports no suite is reported without a stack trace", async () => {
@@ -160,8 +174,8 @@ test("a module that throws or exports no suite is reported without a stack trace
 });
 
 test("a missing suite is reported", async () => {
-  expect(await loadSuite(freshDir(), 100)).toMatchObject({ ok: false, what: "no suite found:" });
-  expect(await loadSuite("nowhere.yaml", 100)).toMatchObject({ ok: false });
+  await expect(loadSuite(freshDir(), 100)).rejects.toThrow("no suite found:");
+  await expect(loadSuite("nowhere.yaml", 100)).rejects.toThrow(UsageError);
 });
 
 test("a database starts in the directory of its definition, wherever the suite is", async () => {
@@ -171,10 +185,6 @@ test("a database starts in the directory of its definition, wherever the suite i
     join(dir, "store/db.yaml"),
     "name: notes\nstart: { command: ./notes }\nhttp: { read: { path: / }, write: { path: / } }\n",
   );
-  writeFileSync(join(dir, "kvtest.config.yaml"), "run: { db: store/db.yaml }\ntests: [{ name: one }]\n");
-  const found = await loadSuite(dir, 100);
-  expect(found).toMatchObject({
-    ok: true,
-    loaded: { suite: { tests: [{ code: { database: { programs: { cwd: join(dir, "store") } } } }] } },
-  });
+  writeFileSync(join(dir, "kvtest.config.yaml"), "database: store/db.yaml\ntests: [{ name: one }]\n");
+  expect(chosenOf(await loadSuite(dir, 100)).cwd).toBe(join(dir, "store"));
 });

@@ -3,8 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { errorMessage } from "../../checker/base/text.js";
 import { defineModel, INCONSISTENT } from "../../checker/index.js";
-import { matchers } from "../../src/vitest.js";
-import { toHistory } from "../../src/vitest.js";
+import { matchers, toHistory } from "../../src/vitest.js";
 import { kvtest, repoRoot } from "../cli/kvtest.js";
 
 const lines = (...events: readonly string[]): string =>

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { SuiteTest } from "../../src/suite/definition.js";
+import type { SuiteTest } from "../../src/config/suite.js";
 import { formatAnnotations, formatSummary } from "../../src/suite/github.js";
 import { formatJunit } from "../../src/suite/junit.js";
 import { type Attempt, shouldRetry, decideOutcome, type TestResult } from "../../src/suite/run-suite.js";
@@ -99,7 +99,7 @@ test("JUnit XML counts failures, errors and flaky tests, and escapes messages", 
 });
 
 test("annotations are single lines with the position of the test, and exclude passed tests", () => {
-  const lines = formatAnnotations(results, { file: "a,b:c.yaml", lineOf: (test) => 10 + test });
+  const lines = formatAnnotations(results, { file: "a,b:c.yaml", tests: results.map((_, i) => ({ line: 10 + i })) });
   expect(lines).toHaveLength(3);
   expect(lines.join("").includes("\n")).toBe(false);
   expect(lines[0]).toMatch(/^::error file=a%2Cb%3Ac\.yaml,line=11,title=kvtest%3A <\/testsuite>/);

@@ -3,38 +3,39 @@ import type { OpEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
 import { checkWorkload } from "../../checker/workload/workload.js";
+import { isRegister } from "../../src/core/test-spec.js";
 import { limit } from "../../src/workload/bounds.js";
-import { simulateHistory, simulateGenerator, type SimulatedStore } from "./simulate-generator.js";
 import type { Generator } from "../../src/workload/generator.js";
+import { WORKLOADS } from "../../src/workload/presets.js";
 import { phases } from "../../src/workload/sequence.js";
-import { transactionalStore, type TxnAnomaly } from "./transactional-store.js";
-import { parseRunFlags, type RunFlags } from "../../src/config/flags.js";
-import {
-  createWorkload,
-  isRegister,
-  toCheckableWorkload,
-  methodsOf,
-  WORKLOAD_NAMES,
-  type WorkloadConfig,
-} from "../../src/workload/workload.js";
+import { emptyGenerator } from "../../src/workload/step.js";
+import type { Workload, WorkloadParameters } from "../../src/workload/workload.js";
+import { planReference } from "../config/plan-test.js";
 import { rounds } from "../rounds.js";
+import { simulateHistory, simulateGenerator, type SimulatedStore } from "./simulate-generator.js";
+import { transactionalStore, type TxnAnomaly } from "./transactional-store.js";
 
-const configOf = (flags: RunFlags): WorkloadConfig => {
-  const parsed = parseRunFlags(flags, 1);
-  if (!parsed.ok) throw new Error(parsed.problems.join("; "));
-  return parsed.value.workload;
-};
+const configOf = ({ workload, ...options }: { readonly workload: string; readonly [option: string]: string }): Workload =>
+  WORKLOADS.get(workload)!(options);
+
+/** With the defaults of a run. */
+const startWorkload = ({ generator, final, mapping, keysOf }: Workload, parameters: WorkloadParameters) => ({
+  main: generator!(parameters),
+  final: (keys: readonly string[]) => final?.(keys, parameters) ?? emptyGenerator,
+  mapping: mapping ?? null,
+  keysOf: keysOf ?? (({ key }: OpEvent) => (key === null ? [] : [key])),
+});
 
 const CONCURRENCY = 10;
 
 /** Runs the main and the final phase against a simulated store. */
 function events(
-  config: WorkloadConfig,
+  config: Workload,
   seed: number,
   anomaly?: { kind: TxnAnomaly; share: number },
   operations = 400,
 ): readonly OpEvent[] {
-  const { main, final, mapping, keysOf } = createWorkload(config, { seed, concurrency: CONCURRENCY });
+  const { main, final, mapping, keysOf } = startWorkload(config, { seed, concurrency: CONCURRENCY });
   if (mapping === null) throw new Error(`${config.name} has no transactions`);
   const store = transactionalStore({ seed, mapping, lost: 0.03, ...(anomaly === undefined ? {} : { anomaly }) });
   const keys = new Set<string>();
@@ -51,11 +52,11 @@ function events(
   );
 }
 
-const checkEvents = (config: WorkloadConfig, history: readonly OpEvent[]) =>
-  checkWorkload(pairEvents(history), toCheckableWorkload(config));
+const checkEvents = (config: Workload, history: readonly OpEvent[]) =>
+  checkWorkload(pairEvents(history), config.check!);
 
 const invoked = (history: readonly OpEvent[]) => history.filter(({ type }) => type === "invoke");
-const transactional = WORKLOAD_NAMES.filter((name) => !isRegister({ name }) && methodsOf({ name }) === null);
+const transactional = [...WORKLOADS].flatMap(([name, preset]) => (isRegister(preset()) || preset().methods ? [] : name));
 
 for (const name of transactional) {
   test(`${name}: an atomic store is valid, even if replies are lost`, () => {
@@ -124,15 +125,13 @@ test("every workload with transactions is tested with an anomaly", () => {
 
 test("the default claims are checked, and the run is not vacuous", () => {
   for (const workload of transactional) {
-    const parsed = parseRunFlags({ workload }, 1);
-    if (!parsed.ok) throw new Error(parsed.problems.join());
-    const config = parsed.value.workload;
+    const { workload: config, test: planned } = planReference({ workload });
     const verdict = judgeHistory(pairEvents(events(config, 1, undefined, 100)), {
-      workload: toCheckableWorkload(config),
-      claims: parsed.value.claims,
+      workload: config.check!,
+      claims: planned.claims,
       allowVacuous: false,
     });
-    const [own] = parsed.value.claims;
+    const [own] = planned.claims;
     expect([workload, verdict.verdicts.map(({ checker, status }) => [checker, status])]).toEqual([
       workload,
       [
@@ -149,7 +148,7 @@ test("the default claims are checked, and the run is not vacuous", () => {
 test("a claim without a checker is unknown", () => {
   const config = configOf({ workload: "bank" });
   const verdict = judgeHistory(pairEvents(events(config, 1)), {
-    workload: toCheckableWorkload(config),
+    workload: config.check!,
     claims: ["linearizable"],
     allowVacuous: true,
   });
@@ -217,7 +216,7 @@ test("the final phase reads every key that was used", () => {
   for (const workload of ["list-append", "rw-register", "monotonic"] as const) {
     for (const concurrency of [1, 3, 10]) {
       const config = configOf({ workload });
-      const { final, mapping, keysOf } = createWorkload(config, { seed: 1, concurrency });
+      const { final, mapping, keysOf } = startWorkload(config, { seed: 1, concurrency });
       for (const count of [0, 1, 7, 8, 9, 61]) {
         const keys = Array.from({ length: count }, (_, i) => `k${i}`);
         if (mapping === null) throw new Error("no transactions");
@@ -246,9 +245,9 @@ test("total-queue keeps so many elements waiting that a few lost replies cannot 
 });
 
 test("all workloads need transactions, except for registers and those with methods of their own", () => {
-  for (const workload of WORKLOAD_NAMES) {
+  for (const workload of WORKLOADS.keys()) {
     const config = configOf({ workload });
-    expect(createWorkload(config, { seed: 1, concurrency: 2 }).mapping === null).toBe(
+    expect(startWorkload(config, { seed: 1, concurrency: 2 }).mapping === null).toBe(
       !transactional.includes(workload),
     );
   }

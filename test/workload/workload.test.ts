@@ -1,21 +1,25 @@
 import { expect, test } from "vitest";
 import type { OpEvent } from "../../checker/history/event.js";
 import { limit } from "../../src/workload/bounds.js";
+import { finalReads } from "../../src/workload/final-reads.js";
 import { pace } from "../../src/workload/pacing.js";
+import { workloads } from "../../src/workload/presets.js";
+import { isLinearizable } from "./linearizable.js";
 import { simulateHistory, simulateGenerator, type SimulatedStore } from "./simulate-generator.js";
 import { atomicRegisters, unreliableStore, instantStore, staleRegisters } from "./simulated-stores.js";
-import { isLinearizable } from "./linearizable.js";
-import { finalReads } from "../../src/workload/final-reads.js";
-import type { RegisterOptions, RegisterWorkload } from "../../src/workload/register.js";
-import { createWorkload } from "../../src/workload/workload.js";
 
-const config: RegisterOptions = { keys: 5, values: 5, skew: 0, opsPerKey: null };
-const create = (name: RegisterWorkload["name"], options: Partial<RegisterOptions> = {}, seed = 1, concurrency = 10) =>
-  createWorkload({ name, ...config, ...options }, { seed, concurrency });
+type RegisterName = "register" | "unique-register";
+type RegisterOptions = NonNullable<Parameters<typeof workloads.uniqueRegister>[0]>;
+
+function create(name: RegisterName, options: RegisterOptions = {}, seed = 1, concurrency = 10) {
+  const { generator, final } = (name === "register" ? workloads.register : workloads.uniqueRegister)(options);
+  const parameters = { seed, concurrency };
+  return { main: generator!(parameters), final: (keys: readonly string[]) => final!(keys, parameters) };
+}
 const run = (
-  name: RegisterWorkload["name"],
+  name: RegisterName,
   store: SimulatedStore,
-  options: Partial<RegisterOptions> = {},
+  options: RegisterOptions = {},
   opsMax = 4_000,
 ) => simulateHistory(create(name, options).main, store, { concurrency: 10, opsMax });
 const lossy = (seed = 1) => atomicRegisters({ seed, lost: 0.05 });
@@ -29,7 +33,7 @@ const written = (events: readonly OpEvent[]) =>
     .map(({ f, key, value }) => [key, f === "cas" ? (value as readonly number[])[1] : value]);
 
 test("unique-register never writes a value to a key twice, even from replacement processes", () => {
-  for (const opsPerKey of [null, 50]) {
+  for (const opsPerKey of [undefined, 50]) {
     const events = run("unique-register", unreliableStore(), { opsPerKey });
     const retired = Math.max(...events.map(({ process }) => process));
     expect(retired).toBeGreaterThan(500);

@@ -114,7 +114,7 @@ export const LEADER_BUGS = [
     description: "a snapshot for a follower lacks the latest entry",
     workload: "register",
     nemesis: "partition",
-    flags: "--set failover=fenced --ops-per-key 4",
+    flags: "--set failover=fenced --set workload.ops-per-key=4",
     shows: "scheduler",
   },
 ] as const;

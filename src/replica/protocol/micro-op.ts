@@ -1,7 +1,34 @@
 /** Executes single micro-operations of transactions. */
 
-import type { DoneMicroOp, Json, MicroOp } from "./wire.js";
-import { isArray, sameJson } from "../../../checker/base/json.js";
+import { isArray, type Json, sameJson } from "../../../checker/base/json.js";
+
+/**
+ * One operation of a transaction. A key that was never written is null, which counts as an empty list for `append`,
+ * `include` and `pop`, and as 0 for `add`. An operation on a value of the wrong type (appending to a number) makes the
+ * whole transaction fail with `mismatch`.
+ */
+export type MicroOp =
+  /** Reads the key. */
+  | readonly ["r", key: string, value: null]
+  | readonly ["w", key: string, value: Json]
+  /** Appends an element to a list. */
+  | readonly ["append", key: string, element: Json]
+  /** Appends an element to a list unless the list already contains it: a read followed by a write. */
+  | readonly ["include", key: string, element: Json]
+  /** Adds to a number. If the sum is below `min`, the whole transaction fails with `mismatch`. */
+  | readonly ["add", key: string, delta: number]
+  | readonly ["add", key: string, delta: number, min: number]
+  /** Removes the first element of a list. */
+  | readonly ["pop", key: string];
+
+/**
+ * A micro-operation in the reply: `r` with the value read, `pop` with the element removed (null: none), others
+ * unchanged.
+ */
+export type DoneMicroOp =
+  | readonly ["r" | "w" | "append" | "include" | "pop", key: string, value: Json]
+  | readonly ["add", key: string, delta: number]
+  | readonly ["add", key: string, delta: number, min: number];
 
 export type MicroOpResult =
   | { readonly ok: true; readonly done: DoneMicroOp; readonly write: { readonly value: Json } | null }

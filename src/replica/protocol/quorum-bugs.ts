@@ -108,7 +108,8 @@ export const QUORUM_BUGS = [
       "a node that dropped a key numbers its writes from one again, so other replicas take them for replaced ones",
     workload: "register",
     nemesis: "partition",
-    flags: "--expect converges --set versioning=vector-clock --delete-rate 0.3 --set tombstone-gc=100 --ops-per-key 30",
+    flags:
+      "--expect converges --set versioning=vector-clock --set workload.delete-rate=0.3 --set tombstone-gc=100 --set workload.ops-per-key=30",
     shows: "scheduler",
   },
   {
@@ -118,7 +119,7 @@ export const QUORUM_BUGS = [
     description: "anti-entropy compares only fifteen of the sixteen children of each node in the Merkle tree",
     workload: "register",
     nemesis: "partition",
-    flags: "--expect converges --set read-repair=off --set anti-entropy=100 --ops-per-key 20",
+    flags: "--expect converges --set read-repair=off --set anti-entropy=100 --set workload.ops-per-key=20",
     shows: "scheduler",
   },
   {
@@ -128,7 +129,7 @@ export const QUORUM_BUGS = [
     description: "tombstones are collected immediately, without asking whether a replica still holds a deleted value",
     workload: "register",
     nemesis: "partition",
-    flags: "--expect converges --delete-rate 0.3 --set tombstone-gc=5000 --ops-per-key 30",
+    flags: "--expect converges --set workload.delete-rate=0.3 --set tombstone-gc=5000 --set workload.ops-per-key=30",
     shows: "scheduler",
   },
   {

@@ -90,7 +90,7 @@ export const RAFT_BUGS = [
     description: "a snapshot lacks the last entry that it claims to contain",
     workload: "register",
     nemesis: "kill",
-    flags: "--set snapshot-every=20 --ops-per-key 4",
+    flags: "--set snapshot-every=20 --set workload.ops-per-key=4",
     shows: "cluster",
   },
   {

@@ -25,7 +25,7 @@ interface Level {
  * Predicate Locks in a Database System"). Nobody writes what a transaction has read or written until it ends, so the
  * transactions are equivalent to a serial execution in the order of their commits.
  *
- * snapshot: first committer wins (Berenson et al. 1995, "A Critique of ANSI SQL Isolation Levels", section 4.2). A
+ * snapshot-isolation: first committer wins (Berenson et al. 1995, "A Critique of ANSI SQL Isolation Levels", section 4.2). A
  * transaction is aborted if it wants to commit a key that was written since it started.
  *
  * read-committed and read-uncommitted: degrees 2 and 1 of Gray, Lorie, Putzolu and Traiger 1976, "Granularity of Locks
@@ -34,7 +34,7 @@ interface Level {
  */
 const LEVELS: { readonly [isolation in Isolation]: Level } = {
   serializable: { sees: "committed", locks: "reads and writes" },
-  snapshot: { sees: "committed at the start", locks: "nothing" },
+  "snapshot-isolation": { sees: "committed at the start", locks: "nothing" },
   "read-committed": { sees: "committed", locks: "writes" },
   "read-uncommitted": { sees: "uncommitted", locks: "writes" },
 };
@@ -116,7 +116,7 @@ export class Transactions {
       expected: new Map(),
       dueMs: nowMs,
     };
-    if (this.#options.isolation === "snapshot") for (const [, key] of ops) this.#expect(txn, key);
+    if (this.#options.isolation === "snapshot-isolation") for (const [, key] of ops) this.#expect(txn, key);
     this.#active.add(txn);
     this.#step(txn, { nowMs, effects });
     this.#arm({ nowMs, effects });
@@ -224,12 +224,13 @@ export class Transactions {
     const { members, isolation, read } = this.#options;
     members.invariants?.assert(
       [...txn.expected].every(
-        ([key, value]) => (isolation === "snapshot" && !txn.written.has(key)) || sameJson(read(key), value),
+        ([key, value]) => (isolation === "snapshot-isolation" && !txn.written.has(key)) || sameJson(read(key), value),
       ),
       "what a transaction writes, and if it is serializable what it read, has not changed when it commits",
     );
     members.invariants?.assert(
-      isolation === "snapshot" || [...txn.written.keys()].every((key) => this.#locks.exclusiveHolder(key) === txn),
+      isolation === "snapshot-isolation" ||
+        [...txn.written.keys()].every((key) => this.#locks.exclusiveHolder(key) === txn),
       "a transaction holds the locks of its writes until it commits",
     );
     const reply: Reply = { ok: true, value: txn.done };

@@ -5,8 +5,9 @@
  */
 
 import type { Json } from "../../../checker/base/json.js";
+import type { DoneMicroOp, MicroOp } from "./micro-op.js";
 
-export type { Json };
+export type { DoneMicroOp, Json, MicroOp };
 export type NodeName = string;
 
 export type Request =
@@ -51,34 +52,6 @@ export type Quorums = {
   readonly r?: number;
   readonly w?: number;
 };
-
-/**
- * One operation of a transaction. A key that was never written is null, which counts as an empty list for `append`,
- * `include` and `pop`, and as 0 for `add`. An operation on a value of the wrong type (appending to a number) makes the
- * whole transaction fail with `mismatch`.
- */
-export type MicroOp =
-  /** Reads the key. */
-  | readonly ["r", key: string, value: null]
-  | readonly ["w", key: string, value: Json]
-  /** Appends an element to a list. */
-  | readonly ["append", key: string, element: Json]
-  /** Appends an element to a list unless the list already contains it: a read followed by a write. */
-  | readonly ["include", key: string, element: Json]
-  /** Adds to a number. If the sum is below `min`, the whole transaction fails with `mismatch`. */
-  | readonly ["add", key: string, delta: number]
-  | readonly ["add", key: string, delta: number, min: number]
-  /** Removes the first element of a list. */
-  | readonly ["pop", key: string];
-
-/**
- * A micro-operation in the reply: `r` with the value read, `pop` with the element removed (null: none), others
- * unchanged.
- */
-export type DoneMicroOp =
-  | readonly ["r" | "w" | "append" | "include" | "pop", key: string, value: Json]
-  | readonly ["add", key: string, delta: number]
-  | readonly ["add", key: string, delta: number, min: number];
 
 /** A key that was never written reads as null. */
 export type Reply =
@@ -173,7 +146,7 @@ export interface LeaderConfig {
 
 export type Failover = "manual" | "naive" | "fenced";
 
-export type Isolation = "serializable" | "snapshot" | "read-committed" | "read-uncommitted";
+export type Isolation = "serializable" | "snapshot-isolation" | "read-committed" | "read-uncommitted";
 
 export interface QuorumConfig {
   readonly mode: "quorum";

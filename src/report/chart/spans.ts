@@ -3,7 +3,7 @@
 import type { FaultEvent, Json } from "../../../checker/history/event.js";
 import type { History } from "../../../checker/history/operation.js";
 import type { Fault } from "../../../nemesis/fault.js";
-import type { FaultSchedule } from "../../config/config.js";
+import type { FaultSchedule } from "../../core/test-spec.js";
 
 export interface RecordedFault {
   readonly id: string;

@@ -1,22 +1,16 @@
 /** Reads histories of transactions from bytes and from objects, with random chunks, spacing and values. */
 
 import { describe, expect, test } from "vitest";
+import { checkIsolation } from "../../../checker/check-isolation.js";
 import type { HistoryEvent, Json } from "../../../checker/history/event.js";
 import type { Operation } from "../../../checker/history/operation.js";
-import { checkIsolation } from "../../../checker/check-isolation.js";
-import {
-  type TxnHistory,
-  TYPE_NAMES,
-  txnValue,
-  type TransactionWorkload,
-} from "../../../checker/history/transaction-columns.js";
-import { fromEvents, type TxnEvent } from "./txns.js";
-import { fromOperations } from "../../../checker/history/transactions.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { HistoryReader, readHistory } from "../../../checker/history/reader.js";
-import { Draws } from "./random.js";
-import { events, history } from "./txns.js";
+import { type TxnHistory, TYPE_NAMES, txnValue, type TransactionWorkload } from "../../../checker/history/transaction-columns.js";
+import { fromOperations } from "../../../checker/history/transactions.js";
 import { rounds } from "../../rounds.js";
+import { Draws } from "./random.js";
+import { fromEvents, type TxnEvent, events, history } from "./txns.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const transactionsIn = (text: string, workload: TransactionWorkload = "list-append"): TxnHistory => {

@@ -1,11 +1,10 @@
 /** Anomalies of list-append without a cycle. */
 
 import { describe, expect, test } from "vitest";
-import type { Json } from "../../../checker/history/event.js";
 import { checkIsolation } from "../../../checker/check-isolation.js";
+import type { Json } from "../../../checker/history/event.js";
 import type { TxnHistory } from "../../../checker/history/transaction-columns.js";
-import { fromEvents } from "./txns.js";
-import { lists, summary } from "./txns.js";
+import { fromEvents, lists, summary } from "./txns.js";
 
 describe("list-append: anomalies of single reads", () => {
   test("a read of an aborted append is G1a and refutes read committed", () => {

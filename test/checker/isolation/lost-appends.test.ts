@@ -1,9 +1,8 @@
 import { expect, test } from "vitest";
-import { fromEvents, type TxnEvent } from "./txns.js";
 import { checkIsolation } from "../../../checker/check-isolation.js";
-import { Draws } from "./random.js";
-import { lists } from "./txns.js";
 import { rounds } from "../../rounds.js";
+import { Draws } from "./random.js";
+import { fromEvents, type TxnEvent, lists } from "./txns.js";
 
 test("an acknowledged append that is missing in the last read is counted, even if the claim allows it", () => {
   const { status, because, details } = lists(

@@ -1,12 +1,11 @@
 import { expect, test } from "vitest";
-import type { Line } from "./histories.js";
-import { cas, history, r, randomHistory, w } from "./histories.js";
-import { isAtomic, smallestK } from "./brute.js";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 import type { StaleRead } from "../../../checker/staleness/details.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
 import { wilsonInterval } from "../../../checker/staleness/wilson.js";
 import { chooseSeed, rounds } from "../../rounds.js";
+import { isAtomic, smallestK } from "./brute.js";
+import { type Line, cas, history, r, randomHistory, w } from "./histories.js";
 
 const check = (...lines: Line[]) => checkStaleness(history(lines));
 

@@ -5,12 +5,11 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { describeSupport, explainUnsupported } from "../../../nemesis/inject/capabilities.js";
-import { CLIENTS } from "../../../nemesis/system.js";
 import type { Fault } from "../../../nemesis/fault.js";
+import { describeSupport, explainUnsupported } from "../../../nemesis/inject/capabilities.js";
 import { createInjector } from "../../../nemesis/inject/injector.js";
-import type { InjectionResult, LinkCounters } from "../../../nemesis/system.js";
 import { type Namespaces, openNamespaces, explainNoNamespaces } from "../../../nemesis/network/namespaces.js";
+import { CLIENTS, type InjectionResult, type LinkCounters } from "../../../nemesis/system.js";
 import { waitUntil } from "./peers.js";
 
 const unavailable = await explainNoNamespaces();

@@ -1,12 +1,11 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { CLIENTS } from "../../../nemesis/system.js";
 import { FAULT_KINDS, type FaultKind, type TimedFault } from "../../../nemesis/fault.js";
-import { PARTITION_SHAPES } from "../../../nemesis/schedule/grudge.js";
-import { NODES_MIN } from "../../../nemesis/schedule/grudge.js";
-import { drawSchedule } from "../../../nemesis/schedule/schedule.js";
+import { PARTITION_SHAPES, NODES_MIN } from "../../../nemesis/schedule/grudge.js";
 import type { ScheduleOptions } from "../../../nemesis/schedule/schedule-options.js";
+import { drawSchedule } from "../../../nemesis/schedule/schedule.js";
 import { validateSchedule } from "../../../nemesis/schedule/validate-schedule.js";
+import { CLIENTS } from "../../../nemesis/system.js";
 import { chooseSeed, rounds } from "../../rounds.js";
 
 const seed = chooseSeed("schedule laws");

@@ -1,20 +1,12 @@
 /** Searches the seeds of the deterministic simulation for one that detects a planted bug. */
 
-import {
-  checkConvergence,
-  checkLinearizable,
-  checkStaleness,
-  checkWeakRegister,
-  type History,
-  type HistoryEvent,
-  pairEvents,
-  type Verdict,
-} from "../../../checker/index.js";
 import { Command } from "commander";
-import { addOptions } from "../../../src/cli/test-options.js";
-import { RUN_OPTIONS } from "../../../src/config/run-options.js";
-import { parseClusterFlags, type RunFlags } from "../../../src/config/flags.js";
+import { checkConvergence, checkLinearizable, checkStaleness, checkWeakRegister, type History, type HistoryEvent, pairEvents, type Verdict } from "../../../checker/index.js";
+import { addOptions, readTestFlags } from "../../../src/cli/test-options.js";
+import { type GivenOptions, mergeOptions, TEST_OPTIONS } from "../../../src/config/options.js";
 import type { PlantedBug, BugName } from "../../../src/replica/protocol/planted-bugs.js";
+import { planReference } from "../../config/plan-test.js";
+import { storeOf } from "../../reference/simulate.js";
 import { findBugSimulation } from "./bug-simulations.js";
 import { type ClusterSimulationConfig, simulateCluster } from "./simulate-cluster.js";
 
@@ -67,10 +59,9 @@ export function createBugHunt({ name, mode, flags = "", breaks }: PlantedBug & {
     // With R + W > N, one read may see a write that reached no quorum, and the next may miss it. That is stale but regular.
     return { simulation: recipe, breaks: breaks === "fresh" ? "regular" : breaks, bug: name };
   }
-  const given = { ...parseFlagText(flags), mode, nodes: "3", quorumTimeout: QUORUM_TIMEOUT_MS };
-  const parsed = parseClusterFlags(given, 0);
-  if (!parsed.ok) throw new Error(`invalid flags of the planted bug ${name}: ${parsed.problems.join("; ")}`);
-  return { simulation: { protocol: parsed.value.protocol, workload: { keys: KEYS[breaks] } }, breaks, bug: name };
+  const common = { mode, nodes: "3", set: { quorumTimeout: QUORUM_TIMEOUT_MS } };
+  const { protocol } = storeOf(planReference(mergeOptions(parseFlagText(flags), common)).test);
+  return { simulation: { protocol, workload: { keys: KEYS[breaks] } }, breaks, bug: name };
 }
 
 export const withoutBug = ({ simulation: recipe, breaks }: BugHunt): BugHunt => ({ simulation: recipe, breaks });
@@ -92,6 +83,6 @@ export async function huntBug(hunt: BugHunt, seedsMax: number, from = 1): Promis
   return null;
 }
 
-/** "--keys 2 --set reads=eventual" -> { keys: "2", set: ["reads=eventual"] }, as commander parses them. */
-export const parseFlagText = (text: string): RunFlags =>
-  addOptions(new Command(), RUN_OPTIONS).parse(text.split(" ").filter(Boolean), { from: "user" }).opts();
+/** "--nodes 2 --set reads=eventual" -> { nodes: "2", set: { reads: "eventual" } } */
+export const parseFlagText = (text: string): GivenOptions =>
+  readTestFlags(addOptions(new Command(), TEST_OPTIONS).parse(text.split(" ").filter(Boolean), { from: "user" }).opts());

@@ -3,19 +3,26 @@
  * steps. Everything else is the same as in `kvtest run --simulate`. The history depends on the seed only.
  */
 
-import { type HistoryEvent, isOpEvent } from "../../../checker/index.js";
 import { draw } from "../../../checker/base/random.js";
+import { type HistoryEvent, isOpEvent } from "../../../checker/index.js";
+import type { TestSpec } from "../../../src/core/test-spec.js";
+import { modeOf } from "../../../src/reference/modes/modes.js";
 import type { SimulatedCluster } from "../../../src/reference/simulated-cluster.js";
-import type { TestConfig } from "../../../src/config/flags.js";
-import { adaptWorkload } from "../../../src/config/workload-flags.js";
 import type { BugName } from "../../../src/replica/protocol/planted-bugs.js";
 import type { Simulation, SimulationOptions } from "../../../src/replica/protocol/simulate.js";
 import type { ProtocolConfig } from "../../../src/replica/protocol/wire.js";
 import type { HistoryWriter } from "../../../src/run/history-writer.js";
-import { simulateEvents } from "../../../src/reference/simulate.js";
-import type { RegisterWorkload } from "../../../src/workload/register.js";
-import type { WorkloadConfig } from "../../../src/workload/workload.js";
+import { workloads } from "../../../src/workload/presets.js";
+import type { OperationMix } from "../../../src/workload/register.js";
+import type { Workload } from "../../../src/workload/workload.js";
+import { planReference } from "../../config/plan-test.js";
+import { simulateEvents } from "../../reference/simulate.js";
 import { type RandomFaultsConfig, RandomFaults } from "./random-faults.js";
+
+type RegisterOptions = Omit<NonNullable<Parameters<typeof workloads.register>[0]>, "mix"> & {
+  readonly name?: "register" | "unique-register";
+  readonly mix?: OperationMix;
+};
 
 /** The parameters of a simulation, except for the seed. */
 export interface ClusterSimulationConfig {
@@ -25,7 +32,7 @@ export interface ClusterSimulationConfig {
   /** Number of clients. Default 4. */
   readonly clients?: number;
   /** Default: reads, writes and cas of two registers. Options of a register workload may be given alone. */
-  readonly workload?: Partial<RegisterWorkload> | Exclude<WorkloadConfig, RegisterWorkload>;
+  readonly workload?: RegisterOptions | Workload;
   /** Operations per second of all clients. Default 400. */
   readonly rate?: number;
   /** Duration of the client load, in virtual ms. Default 1500. */
@@ -60,11 +67,8 @@ export interface ClusterSimulationResult {
 }
 
 /** Values are unique, so that a history allows few explanations. */
-const REGISTERS: RegisterWorkload = {
-  name: "unique-register",
+const REGISTERS = {
   keys: 2,
-  values: 5,
-  skew: 0,
   // The hunts are tuned for keys that are never replaced.
   opsPerKey: 1e9,
   mix: { read: 0.5, write: 0.3, cas: 0.2 },
@@ -74,19 +78,16 @@ const REGISTERS: RegisterWorkload = {
 const MESSAGE_FAULT_RATE = 0.1;
 
 export async function simulateCluster(options: ClusterSimulationOptions): Promise<ClusterSimulationResult> {
-  const { protocol, seed, faults = {}, workload = {} } = options;
+  const { protocol, seed, bug, faults = {}, workload: given = {} } = options;
+  const workload = isWorkload(given) ? given : createRegisters(given, protocol);
+  const planned = planReference({ mode: protocol.mode, nodes: options.nodes ?? 3, simulate: true }, seed);
   const counts: { [what: string]: number } = {};
   const count = (what: string): void => void (counts[what] = (counts[what] ?? 0) + 1);
   const rate = faults === "none" ? 0 : MESSAGE_FAULT_RATE;
   const durationMs = options.durationMs ?? 1500;
-  const test: TestConfig = {
-    nodes: Array.from({ length: options.nodes ?? 3 }, (_, i) => `n${i + 1}`),
-    protocol,
-    seed,
-    bug: options.bug,
-    fsync: true,
-    simulated: true,
-    workload: isRegisterOptions(workload) ? adaptWorkload({ ...REGISTERS, ...workload }, protocol) : workload,
+  const test: TestSpec = {
+    ...planned.test,
+    workload: { ...planned.test.workload, name: workload.name, check: workload.check ?? null },
     concurrency: options.clients ?? 4,
     timeLimitMs: durationMs,
     rate: options.rate ?? 400,
@@ -107,7 +108,7 @@ export async function simulateCluster(options: ClusterSimulationOptions): Promis
     duplicateRate: rate * draw(seed, 0, "duplicate"),
     ...options.network,
   } as const;
-  const events = await simulateEvents(test, { format: 1, faults: [] }, { network, prepare });
+  const events = await simulateEvents({ ...planned, test, workload }, { network, prepare, store: { nodes: test.nodes, protocol, bug } });
   for (const event of events) {
     if (!isOpEvent(event) || event.type === "invoke") continue;
     count(`${event.f} ${event.error?.replace(/:.*/s, "") ?? "ok"}`);
@@ -115,13 +116,15 @@ export async function simulateCluster(options: ClusterSimulationOptions): Promis
   return { events, counts, nodes: test.nodes, clients: test.concurrency, simulation: simulation! };
 }
 
-const isRegisterOptions = (
-  workload: NonNullable<ClusterSimulationConfig["workload"]>,
-): workload is Partial<RegisterWorkload> =>
-  workload.name === undefined || workload.name === "register" || workload.name === "unique-register";
+const isWorkload = (given: RegisterOptions | Workload): given is Workload => "generator" in given;
+
+function createRegisters({ name, ...given }: RegisterOptions, protocol: ProtocolConfig): Workload {
+  const options = { ...REGISTERS, ...given, ...(modeOf(protocol).cas === "none" && { cas: false }) };
+  return name === "register" ? workloads.register(options) : workloads.uniqueRegister(options);
+}
 
 interface DisturbanceContext {
-  readonly test: TestConfig;
+  readonly test: TestSpec;
   readonly simulation: Simulation;
   readonly history: HistoryWriter;
   readonly count: (what: string) => void;

@@ -1,15 +1,10 @@
 import { expect, test } from "vitest";
-import { parseRunFlags } from "../../../src/config/flags.js";
+import { runTest } from "../../../src/config/run-test.js";
+import { toOptions } from "../../../src/experiment/settings.js";
+import { type MatrixFault, PROPERTIES, type MatrixProperty, type MatrixRowSpec } from "../../../src/reference/modes/claims.js";
+import { planReference } from "../../config/plan-test.js";
 import { evaluateProperties } from "./outcome.js";
-import {
-  type MatrixFault,
-  PROPERTIES,
-  type MatrixProperty,
-  type MatrixRowSpec,
-} from "../../../src/config/mode-claims.js";
 import { isClaimed, COMMON_FLAGS, MATRIX_ROWS, toSetting } from "./rows.js";
-import { drawFaultSchedule } from "../../../src/spec/fault-schedule.js";
-import { simulateRun } from "../../../src/reference/simulate.js";
 
 const SEEDS_MAX = 30;
 
@@ -19,11 +14,8 @@ async function findViolations(
   seed: number,
 ): Promise<readonly MatrixProperty[]> {
   const flags = { ...COMMON_FLAGS, timeLimit: "2", ...toSetting(row, fault) };
-  const test = parseRunFlags(flags, seed);
-  if (!test.ok) throw new Error(test.problems.join("; "));
-  const schedule = drawFaultSchedule(test.value);
-  if (!schedule.ok) throw new Error(schedule.problems.join("; "));
-  const { history, verdict } = await simulateRun(test.value, schedule.value, { allowVacuous: true });
+  const planned = planReference({ ...toOptions(flags), simulate: true, allowVacuous: true }, seed);
+  const { history, verdict } = await runTest(planned, { out: null });
   const findings = evaluateProperties(history, verdict);
   return PROPERTIES.filter((property) => findings[property].status === "invalid");
 }

@@ -1,18 +1,12 @@
 /** Evaluates the properties of the matrix for one run. */
 
-import {
-  checkSession,
-  type ConvergenceDetails,
-  type History,
-  type RunVerdict,
-  type Verdict,
-} from "../../../checker/index.js";
-import { endOf, copyOperation } from "../../../checker/history/operation.js";
 import type { SessionGuarantee } from "../../../checker/consistency/session-details.js";
+import { endOf, copyOperation } from "../../../checker/history/operation.js";
+import { checkSession, type ConvergenceDetails, type History, type RunVerdict, type Verdict } from "../../../checker/index.js";
 import { worstValidity } from "../../../checker/verdict.js";
-import type { JudgedRun } from "../../../src/experiment/figures.js";
-import { type MatrixProperty, PROPERTIES } from "../../../src/config/mode-claims.js";
 import type { SweepTask } from "../../../src/experiment/sweep-plan.js";
+import { type MatrixProperty, PROPERTIES } from "../../../src/reference/modes/claims.js";
+import type { JudgedHistory } from "../../../src/run/run.js";
 
 type PropertyFinding = Pick<Verdict, "status" | "because">;
 type PropertyFindings = { readonly [property in MatrixProperty]: PropertyFinding };
@@ -36,7 +30,7 @@ const GUARANTEES: readonly SessionGuarantee[] = [
   "writes-follow-reads",
 ];
 
-export const findProperties = ({ history, verdict }: Pick<JudgedRun, "history" | "verdict">): RunProperties => ({
+export const findProperties = ({ history, verdict }: Pick<JudgedHistory, "history" | "verdict">): RunProperties => ({
   findings: evaluateProperties(history, verdict),
   vacuous: findVerdict(verdict, "not-vacuous")?.status !== "valid",
 });

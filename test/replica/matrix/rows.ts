@@ -1,10 +1,13 @@
 /** The claims of the reference store, with one row per configuration. The records of the modes contain the rows. */
 
-import type { MatrixFault, MatrixProperty, MatrixRowSpec } from "../../../src/config/mode-claims.js";
-import { MODES } from "../../../src/config/modes.js";
+import { toKebabCase } from "../../../checker/base/text.js";
+import { TEST_OPTIONS } from "../../../src/config/options.js";
+import type { Setting } from "../../../src/experiment/settings.js";
+import type { MatrixFault, MatrixProperty, MatrixRowSpec } from "../../../src/reference/modes/claims.js";
+import { MODES } from "../../../src/reference/modes/modes.js";
 
 export const MATRIX_ROWS: readonly MatrixRowSpec[] = Object.entries(MODES).flatMap(([mode, { claims }]) =>
-  claims.map((claim) => ({ ...claim, flags: { mode, ...claim.flags } })),
+  claims.map((claim) => ({ ...claim, settings: { mode, ...claim.settings } })),
 );
 
 /**
@@ -22,9 +25,12 @@ export const COMMON_FLAGS: { readonly [flag: string]: string } = {
 export const isClaimed = ({ claims }: MatrixRowSpec, property: MatrixProperty, fault: MatrixFault): boolean =>
   claims[property]?.includes(fault) ?? false;
 
+/** Options and settings in camel case, as the fields of a sweep's setting. */
+export const toFields = (given: { readonly [name: string]: string }): Setting =>
+  Object.fromEntries(
+    Object.entries(given).map(([name, value]) => [name in TEST_OPTIONS ? name : `set ${toKebabCase(name)}`, value]),
+  );
+
 /** The sweep setting of a row under a fault. */
-export const toSetting = ({ flags, load }: MatrixRowSpec, fault: MatrixFault): { readonly [flag: string]: string } => ({
-  ...flags,
-  ...load,
-  nemesis: fault,
-});
+export const toSetting = ({ settings, load }: MatrixRowSpec, fault: MatrixFault): Setting =>
+  toFields({ ...settings, ...load, nemesis: fault });

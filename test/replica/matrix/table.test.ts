@@ -1,14 +1,15 @@
 import { expect, test } from "vitest";
-import { parseRunFlags } from "../../../src/config/flags.js";
 import type { Validity } from "../../../checker/index.js";
+import { toOptions } from "../../../src/experiment/settings.js";
+import { MATRIX_FAULTS, PROPERTIES, type MatrixRowSpec } from "../../../src/reference/modes/claims.js";
+import { listProblems } from "../../config/plan-test.js";
 import type { MatrixOutcome } from "./outcome.js";
-import { MATRIX_FAULTS, PROPERTIES, type MatrixRowSpec } from "../../../src/config/mode-claims.js";
 import { COMMON_FLAGS, MATRIX_ROWS, toSetting } from "./rows.js";
 import { formatMatrixMarkdown, buildMatrix } from "./table.js";
 
 const ROW: MatrixRowSpec = {
   name: "a store",
-  flags: { mode: "abd" },
+  settings: { mode: "abd" },
   claims: { linearizable: MATRIX_FAULTS, survives: ["none"] },
 };
 const ROWS_UNDER_FAULT = MATRIX_FAULTS.map((fault) => ({ row: ROW, fault }));
@@ -80,17 +81,17 @@ test("every row is a valid and distinct configuration, and every claim names kno
   for (const row of MATRIX_ROWS) {
     for (const fault of MATRIX_FAULTS) {
       const given = { ...COMMON_FLAGS, ...toSetting(row, fault) };
-      expect(parseRunFlags(given, 1), row.name).toMatchObject({ ok: true });
+      expect(listProblems(toOptions(given)), row.name).toEqual([]);
     }
-    texts.add(JSON.stringify(row.flags));
+    texts.add(JSON.stringify(row.settings));
   }
   expect(texts.size).toBe(MATRIX_ROWS.length);
   expect(new Set(MATRIX_ROWS.map(({ name }) => name)).size).toBe(MATRIX_ROWS.length);
 });
 
 test("a row with a different load lists its flags", () => {
-  const row: MatrixRowSpec = { ...ROW, load: { keys: "2", replicationDelay: "0..100" } };
+  const row: MatrixRowSpec = { ...ROW, load: { "workload.keys": "2", replicationDelay: "0..100" } };
   const matrix = buildMatrix([{ row, fault: "none" }], [outcome(0, 0)], { seeds: 1 });
-  expect(formatMatrixMarkdown(matrix)).toContain("\n- a store: --keys 2 --replication-delay 0..100\n");
-  expect(toSetting(row, "kill")).toEqual({ mode: "abd", keys: "2", replicationDelay: "0..100", nemesis: "kill" });
+  expect(formatMatrixMarkdown(matrix)).toContain("\n- a store: --replication-delay 0..100 --set workload.keys=2\n");
+  expect(toSetting(row, "kill")).toEqual({ mode: "abd", "set workload.keys": "2", replicationDelay: "0..100", nemesis: "kill" });
 });

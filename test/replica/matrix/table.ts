@@ -1,16 +1,9 @@
 /** Combines the outcomes of all runs into a matrix of claims and violations, as data and as a Markdown table. Pure. */
 
-import { toArguments } from "../../../src/experiment/settings.js";
+import { formatArguments } from "../../../src/experiment/settings.js";
+import { type MatrixFault, MATRIX_FAULTS, PROPERTIES, PROPERTY_LABELS, type MatrixProperty, type MatrixRowSpec } from "../../../src/reference/modes/claims.js";
 import type { MatrixOutcome } from "./outcome.js";
-import {
-  type MatrixFault,
-  MATRIX_FAULTS,
-  PROPERTIES,
-  PROPERTY_LABELS,
-  type MatrixProperty,
-  type MatrixRowSpec,
-} from "../../../src/config/mode-claims.js";
-import { isClaimed, MATRIX_ROWS } from "./rows.js";
+import { isClaimed, MATRIX_ROWS, toFields } from "./rows.js";
 
 interface MatrixCell {
   readonly fault: MatrixFault;
@@ -26,7 +19,7 @@ interface MatrixCell {
 
 interface MatrixRow {
   readonly name: string;
-  readonly flags: MatrixRowSpec["flags"];
+  readonly flags: MatrixRowSpec["settings"];
   readonly load?: { readonly [flag: string]: string };
   readonly cells: { readonly [property in MatrixProperty]: readonly MatrixCell[] };
 }
@@ -78,7 +71,7 @@ export function buildMatrix(
     const cells = Object.fromEntries(PROPERTIES.map((property) => [property, cellsOf(property)]));
     // Complete, because it has an entry for every element of `PROPERTIES`.
     const complete = cells as MatrixRow["cells"];
-    return { name: row.name, flags: row.flags, ...(row.load === undefined ? {} : { load: row.load }), cells: complete };
+    return { name: row.name, flags: row.settings, ...(row.load === undefined ? {} : { load: row.load }), cells: complete };
   });
   return {
     format: 1,
@@ -167,7 +160,7 @@ export function formatMatrixMarkdown({ rows, seeds, simulated, broken, neverViol
 }
 
 /** Flags as typed on the command line. A flag with an empty value takes none. */
-const formatFlags = (flags: { readonly [flag: string]: string }): string => toArguments(flags).join(" ");
+const formatFlags = (flags: { readonly [flag: string]: string }): string => formatArguments(toFields(flags));
 
 const paragraph = (title: string, items: readonly string[]): readonly string[] =>
   items.length === 0 ? [] : ["", title, "", ...items.map((item) => `- ${item}`)];

@@ -1,7 +1,6 @@
 /** The micro-operation `include`, which appends an element to a list unless the list contains it. */
 
 import { describe, expect, test } from "vitest";
-import { ISOLATIONS } from "../../../src/config/config.js";
 import type { Isolation, Json, MicroOp, Reply } from "../../../src/replica/protocol/wire.js";
 import { SingleNode, leaderConfig, replies } from "./single-node.js";
 
@@ -23,7 +22,7 @@ describe("an included element", () => {
   });
 
   test("can be lost at read-committed and below if another one is included concurrently", () => {
-    for (const isolation of ISOLATIONS) {
+    for (const isolation of ["serializable", "snapshot-isolation", "read-committed", "read-uncommitted"] as const) {
       const leader = leaderAt(isolation);
       leader.request({ op: "txn", ops: [include(1)] });
       leader.request({ op: "txn", ops: [include(2)] });
@@ -31,8 +30,8 @@ describe("an included element", () => {
       const [held] = replies(leader.read("l"));
       expect([isolation, done, held]).toEqual([
         isolation,
-        isolation === "snapshot" ? 1 : 2,
-        ok(...(isolation === "serializable" ? [1, 2] : isolation === "snapshot" ? [1] : [2])),
+        isolation === "snapshot-isolation" ? 1 : 2,
+        ok(...(isolation === "serializable" ? [1, 2] : isolation === "snapshot-isolation" ? [1] : [2])),
       ]);
     }
   });

@@ -43,7 +43,7 @@ test("after a disk was wiped, a simulation continues", () => {
   expect(() => simulateForgetful(LEADER, (sim) => sim.wipe("n3"))).not.toThrow();
 });
 
-test.each(["serializable", "snapshot"] as const)(
+test.each(["serializable", "snapshot-isolation"] as const)(
   "%s: with naive failover, a second leader may overwrite the keys of a transaction",
   (isolation) => {
     const protocol = leaderConfig({ writeQuorum: 0, failover: "naive", isolation, txnStepDelayMs: [50, 50] });

@@ -2,19 +2,20 @@
 
 import { describe, expect, test } from "vitest";
 import { checkIsolation } from "../../../checker/check-isolation.js";
+import type { TransactionWorkload } from "../../../checker/history/transaction-columns.js";
 import { fromOperations } from "../../../checker/history/transactions.js";
 import { pairEvents } from "../../../checker/index.js";
 import { checkWorkload } from "../../../checker/workload/workload.js";
-import { type ClusterSimulationResult, simulateCluster } from "../hunt/simulate-cluster.js";
 import { createCore } from "../../../src/replica/create-core.js";
 import type { Core, Members } from "../../../src/replica/protocol/protocol.js";
 import type { Simulation } from "../../../src/replica/protocol/simulate.js";
 import type { Isolation, Json, LeaderConfig, Reply } from "../../../src/replica/protocol/wire.js";
-import type { CycleWorkload } from "../../../src/workload/cycles.js";
-import { toCheckableWorkload } from "../../../src/workload/workload.js";
+import { workloads } from "../../../src/workload/presets.js";
+import type { Workload } from "../../../src/workload/workload.js";
+import { rounds } from "../../rounds.js";
+import { type ClusterSimulationResult, simulateCluster } from "../hunt/simulate-cluster.js";
 import { agree, type Dump, firstWithout, isWhole, type Simulated } from "./simulated.js";
 import { leaderConfig } from "./single-node.js";
-import { rounds } from "../../rounds.js";
 
 const SEEDS = rounds(50);
 /** Maximum number of seeds to find an anomaly that a level allows. */
@@ -22,20 +23,13 @@ const SEEDS_MAX = 200;
 
 const protocolOf = (isolation: Isolation, settings: Partial<LeaderConfig> = {}): LeaderConfig =>
   leaderConfig({ isolation, quorumTimeoutMs: 150, compactAfter: 30, ...settings });
-const LEVELS = ["serializable", "snapshot", "read-committed", "read-uncommitted"] as const;
+const LEVELS = ["serializable", "snapshot-isolation", "read-committed", "read-uncommitted"] as const;
 
-const cycles = (name: CycleWorkload["name"], keyCount = 3): CycleWorkload => ({
-  name,
-  keyCount,
-  keyDist: "uniform",
-  minTxnLength: 1,
-  maxTxnLength: 4,
-  maxWritesPerKey: 1000,
-  consistency: [],
-});
+const cycles = (name: TransactionWorkload, keyCount = 3): Workload =>
+  (name === "list-append" ? workloads.listAppend : workloads.rwRegister)({ keyCount, keyDist: "uniform", maxWritesPerKey: 1000 });
 const transactions = (
   protocol: LeaderConfig,
-  name: CycleWorkload["name"],
+  name: TransactionWorkload,
   more: Partial<Simulated> = {},
 ): Simulated => ({
   protocol,
@@ -48,7 +42,7 @@ const transactions = (
 
 /** The anomalies of a run, and the models that they refute. */
 function anomaliesIn({ events }: ClusterSimulationResult, { workload }: Simulated): ReadonlySet<string> {
-  const { name } = workload as CycleWorkload;
+  const name = workload?.name as TransactionWorkload;
   const { details } = checkIsolation(fromOperations(pairEvents(events).operations, name), { workload: name });
   expect(details.problems).toEqual([]);
   return new Set([...details.anomalyTypes, ...details.not, ...details.alsoNot]);
@@ -123,7 +117,7 @@ describe("serializable", () => {
 describe("weaker levels have the anomalies that they allow, and no others", () => {
   const cases = [
     // Write skew is a G2-item whose transactions read what the other writes.
-    ["snapshot", "list-append", ["G2-item"], ["strong-snapshot-isolation", "lost-update"]],
+    ["snapshot-isolation", "list-append", ["G2-item"], ["strong-snapshot-isolation", "lost-update"]],
     ["read-committed", "list-append", ["lost-update", "G-single-item", "internal"], ["strong-read-committed"]],
     ["read-uncommitted", "list-append", ["G1a", "G1c", "lost-update"], ["strong-read-uncommitted"]],
     ["read-uncommitted", "rw-register", ["G1b"], ["strong-read-uncommitted"]],
@@ -135,12 +129,12 @@ describe("weaker levels have the anomalies that they allow, and no others", () =
   });
 });
 
-const BANK = { name: "bank", accounts: 3, total: 30, maxTransfer: 5 } as const;
+const BANK = workloads.bank({ accounts: 3, total: 30, maxTransfer: 5 });
 const load = { clients: 6, durationMs: 800, rate: 800 } as const;
 
 /** The kinds of errors that the checker of the bank finds in this history. */
 const bankErrors = ({ events }: ClusterSimulationResult): readonly string[] => {
-  const { details } = checkWorkload(pairEvents(events), toCheckableWorkload(BANK));
+  const { details } = checkWorkload(pairEvents(events), BANK.check!);
   return Object.keys((details as { readonly counts: object }).counts);
 };
 const hasNoDuplicates = ({ events }: ClusterSimulationResult): boolean =>
@@ -149,7 +143,7 @@ const hasNoDuplicates = ({ events }: ClusterSimulationResult): boolean =>
 
 describe("operations that read and then write", () => {
   for (const isolation of LEVELS) {
-    const isStrong = isolation === "serializable" || isolation === "snapshot";
+    const isStrong = isolation === "serializable" || isolation === "snapshot-isolation";
     const seeds = isStrong ? SEEDS : SEEDS_MAX;
     test(`${isolation}: ${isStrong ? "the total of all accounts is constant" : "the total changes"}, none is negative`, async () => {
       const simulated = { protocol: protocolOf(isolation), workload: BANK, ...load };
@@ -161,7 +155,7 @@ describe("operations that read and then write", () => {
     });
 
     test(`${isolation}: ${isStrong ? "no element is dequeued twice" : "an element is dequeued twice"}`, async () => {
-      const simulated = { protocol: protocolOf(isolation), workload: { name: "total-queue" } as const, ...load };
+      const simulated = { protocol: protocolOf(isolation), workload: workloads.totalQueue(), ...load };
       expect((await firstWithout(seeds, simulated, hasNoDuplicates)) === null).toBe(isStrong);
     });
   }

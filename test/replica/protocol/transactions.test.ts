@@ -35,7 +35,7 @@ const mismatch = (message: string): Reply => ({ ok: false, error: "mismatch", me
 const r = (key: string): MicroOp => ["r", key, null];
 const w = (key: string, value: Json): MicroOp => ["w", key, value];
 const append = (key: string, value: Json): MicroOp => ["append", key, value];
-const LEVELS = ["serializable", "snapshot", "read-committed", "read-uncommitted"] as const;
+const LEVELS = ["serializable", "snapshot-isolation", "read-committed", "read-uncommitted"] as const;
 
 describe("micro-operations, at every level", () => {
   for (const isolation of LEVELS) {
@@ -203,9 +203,9 @@ describe("serializable", () => {
   });
 });
 
-describe("snapshot", () => {
+describe("snapshot-isolation", () => {
   test("a transaction sees the data from when it began, and its own writes", () => {
-    const leader = new Leader("snapshot");
+    const leader = new Leader("snapshot-isolation");
     leader.write("x", 1);
     leader.begin(r("y"), r("x"), w("z", 0), r("z"), r("new"));
     leader.write("x", 2);
@@ -217,7 +217,7 @@ describe("snapshot", () => {
   });
 
   test("if two transactions write the same key, the first to commit wins", () => {
-    const leader = new Leader("snapshot");
+    const leader = new Leader("snapshot-isolation");
     leader.begin(r("x"), append("x", 1));
     leader.begin(append("x", 2));
     expect(leader.finish()).toEqual([ok(append("x", 2)), conflict("x was written since the transaction began")]);
@@ -225,7 +225,7 @@ describe("snapshot", () => {
   });
 
   test("write skew is possible", () => {
-    const leader = new Leader("snapshot");
+    const leader = new Leader("snapshot-isolation");
     leader.begin(r("x"), w("y", 1));
     leader.begin(r("y"), w("x", 1));
     expect(leader.finish()).toEqual([ok(["r", "x", null], w("y", 1)), ok(["r", "y", null], w("x", 1))]);

@@ -1,0 +1,98 @@
+/** How the nodes of a cluster are started, and when they are ready. */
+
+import type { Address } from "../core/endpoint.js";
+import type { RequiredProgram } from "../definition/installed-program.js";
+import type { LaunchTemplate, NodeDefinition } from "../definition/nodes.js";
+
+/** The parameters of a node. */
+export interface NodeSpec {
+  /** n1, n2, ... */
+  readonly name: string;
+  /** 0 for n1, 1 for n2, ... */
+  readonly index: number;
+  readonly host: string;
+  /** The node must listen on this port, also after a restart. */
+  readonly port: number;
+  /** Its further ports, by the names in `ports` of the definition. */
+  readonly ports?: { readonly [name: string]: number };
+  /** It has been ready before. */
+  readonly isRestart?: boolean;
+  /** The node's own directory. It exists before the first start and is kept across restarts. */
+  readonly dataDir: string;
+  /** Addresses of the other nodes as seen from this one. They are links, so that the nodes can be partitioned. */
+  readonly peers: readonly (Address & Pick<NodeSpec, "name" | "ports">)[];
+  /** The node joins a running cluster, to which `membership.add` has added it. `peers` are its other members. */
+  readonly isJoining?: boolean;
+}
+
+/** How a node is started. Faults reach everything that runs for it, also daemons that it leaves behind. */
+export interface LaunchCommand {
+  readonly command: string;
+  readonly args?: readonly string[];
+  /** Added to the environment of kvtest. */
+  readonly env?: { readonly [name: string]: string };
+  /** Default: the directory of the suite file. */
+  readonly cwd?: string;
+}
+
+/** A node is ready when it accepts a TCP connection, answers a GET with a status below 400, or the function returns true. */
+export type ReadyCheck = "tcp" | { readonly http: string } | ((at: Address) => Promise<boolean>);
+
+/**
+ * Which hardware faults can be injected into a node, and how. Processes, links, a slow disk and the files of a stopped
+ * node need no configuration. libfaketime and libfiu are loaded with LD_PRELOAD, so the program must be dynamically linked.
+ */
+export interface HardwareAccess<Probe = (at: Address, timeoutMs: number) => Promise<number>> {
+  /** Wall clock. Has no effect on programs that do not read the time through the C library, such as those in Go. */
+  readonly clock?: "libfaketime";
+  /** The clock as the node reads it. Without this, kvtest cannot confirm that a clock fault took effect. */
+  readonly readClock?: Probe;
+  /**
+   * libfiu: calls fail as on a full, read-only or broken disk; `write` calls on sockets fail too. tmpfsMb: the data
+   * directory is an in-memory file system of this size (in units of 2^20 bytes) that can be filled; requires namespaces
+   * or root.
+   */
+  readonly disk?: "libfiu" | { readonly tmpfsMb: number };
+  /** For libfiu: the number of disk calls that have failed so far. Default: the number of log lines that report such errors. */
+  readonly diskHits?: Probe;
+}
+
+export const NODE_ACTIONS = ["kill", "start", "pause", "resume"] as const;
+export type NodeAction = (typeof NODE_ACTIONS)[number];
+
+/** The part of the definition of a database that is about its processes. */
+export interface ClusterDefinition {
+  /** Shown in reports. */
+  readonly name: string;
+  /** How kvtest starts a node. Not needed with `attach` or `compose`. */
+  readonly start?: LaunchTemplate | ((node: NodeSpec) => LaunchCommand);
+  /** The nodes by name, with what differs between them. With `compose`: corrections. Default: n1, n2, ... */
+  readonly nodes?: { readonly [name: string]: NodeDefinition };
+  /** The port on which a node listens for clients, if it is fixed and does not come from {port}. */
+  readonly port?: number;
+  /** Names of further ports that each node gets, for {ports.NAME}. */
+  readonly ports?: readonly string[];
+  /** The defaults of settings for `--set`. A setting fills {NAME} in templates; if there is none, it is a variable of the nodes. */
+  readonly settings?: { readonly [name: string]: string | number | boolean };
+  /** Default "tcp". */
+  readonly ready?: ReadyCheck;
+  /**
+   * Protects the machine from those who can reach the database. Under root, nodes run as an unprivileged user. On remote hosts,
+   * a firewall admits only the nodes and clients to their port and to `ports`; without the right to add it, the run is
+   * refused, unless the database `hasPassword`. Default: neither.
+   */
+  readonly closed?: { readonly ports?: readonly number[]; readonly hasPassword?: boolean };
+  /**
+   * A node that exits by itself fails the run, unless the exit has one of these `codes` and a text like `log` in the last
+   * lines of its output, for example because the node fences itself. It is started again after the faults.
+   */
+  readonly mayExit?: { readonly codes?: readonly number[]; readonly log?: string };
+  /** Restart a node that exits, as a supervisor would. Without `mayExit`, every exit is then allowed. Default: false. */
+  readonly restart?: boolean;
+  /** Take the programs from this directory, before PATH. Set by `--db-bin`. */
+  readonly bin?: string;
+  /** Programs that `start` runs, which must be installed or in the image. Checked before anything starts. */
+  readonly programs?: readonly RequiredProgram[];
+  /** npm packages that the client needs, if kvtest does not depend on them. Checked as well. */
+  readonly packages?: readonly string[];
+}

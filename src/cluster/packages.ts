@@ -1,0 +1,91 @@
+/** Install commands for the system's package manager. */
+
+import type { ClusterDefinition } from "./launch.js";
+import { findMissingPackages, findMissingPrograms } from "../definition/installed-program.js";
+import { existsSync, readFileSync } from "node:fs";
+import type { Obstacle } from "../cluster/private-network.js";
+
+export type PackageManager = "apt-get" | "dnf" | "apk" | "pacman" | "brew";
+
+const COMMANDS: { readonly [manager in PackageManager]: string } = {
+  "apt-get": "apt-get install -y",
+  dnf: "dnf install -y",
+  apk: "apk add",
+  pacman: "pacman -S --noconfirm",
+  brew: "brew install",
+};
+
+/** Package names that differ between systems; null: not available. */
+const PACKAGES: { readonly [what: string]: { readonly [manager in PackageManager]?: string | null } } = {
+  iproute2: { dnf: "iproute-tc", brew: null },
+  nftables: { brew: null },
+  libfaketime: { "apt-get": "faketime" },
+  libfiu: { "apt-get": "fiu-utils", dnf: null, apk: null, pacman: null, brew: null },
+  slirp4netns: { brew: null },
+  strace: { brew: null },
+  chromium: { brew: "--cask chromium" },
+  etcd: { "apt-get": "etcd-server" },
+  redis: { "apt-get": "redis-server" },
+  valkey: { "apt-get": "valkey-server" },
+  galera: { "apt-get": "galera-4" },
+  mariadb: { "apt-get": "mariadb-server", dnf: "mariadb-server" },
+  postgresql: { dnf: "postgresql-server" },
+  "util-linux": { brew: null },
+};
+
+/** Most distributions do not have these, and conda-forge has many versions. */
+const FROM_CONDA_FORGE: ReadonlySet<string> = new Set(["mongodb", "mysql-server"]);
+
+const createEnvironment = (tool: string, what: string): string =>
+  `${tool} create -y -p ~/${what} --override-channels -c conda-forge ${what}`;
+
+/** The commands that install it on GitHub's runners, which have conda. */
+export const listWorkflowCommands = (what: string): readonly string[] =>
+  FROM_CONDA_FORGE.has(what)
+    ? [createEnvironment("conda", what), `echo ~/${what}/bin >> "$GITHUB_PATH"`]
+    : [installCommand(what, "apt-get", false)];
+
+/** Detected from /etc/os-release; null: unknown. */
+export function detectPackageManager(osRelease: string | null, platform: string): PackageManager | null {
+  if (platform === "darwin") return "brew";
+  const ids = new Set(
+    (osRelease ?? "")
+      .split("\n")
+      .flatMap((line) => /^ID(?:_LIKE)?=(.*)$/.exec(line)?.[1]?.replaceAll('"', "").split(" ") ?? []),
+  );
+  const has = (...names: readonly string[]): boolean => names.some((name) => ids.has(name));
+  if (has("debian", "ubuntu")) return "apt-get";
+  if (has("fedora", "rhel", "centos")) return "dnf";
+  if (has("alpine")) return "apk";
+  return has("arch") ? "pacman" : null;
+}
+
+/** The install command, or a sentence if there is none. */
+export function installCommand(what: string, manager: PackageManager | null, isRoot: boolean): string {
+  if (FROM_CONDA_FORGE.has(what)) return `${createEnvironment("micromamba", what)} && PATH=~/${what}/bin:$PATH`;
+  const name = manager === null ? what : PACKAGES[what]?.[manager];
+  if (manager === null) return `install ${what} with the package manager of this system`;
+  if (name === null) return `not packaged for ${manager}: see the website of ${what}`;
+  return `${isRoot || manager === "brew" ? "" : "sudo "}${COMMANDS[manager]} ${name ?? what}`;
+}
+
+/** The command that installs it on this machine. */
+export function installHere(what: string): string {
+  const release = existsSync("/etc/os-release") ? readFileSync("/etc/os-release", "utf8") : null;
+  return installCommand(what, detectPackageManager(release, process.platform), process.getuid?.() === 0);
+}
+
+/** What must be installed to test the database, such as `etcd not found: apt-get install -y etcd-server`. */
+export const listMissing = ({
+  programs,
+  packages,
+  attach,
+}: Pick<ClusterDefinition, "programs" | "packages"> & { readonly attach?: object }): readonly string[] => [
+  ...findMissingPrograms(attach === undefined ? programs : []).map(
+    ({ command, package: name }) => `${command} not found: ${installHere(name)}, or use --db-image`,
+  ),
+  ...findMissingPackages(packages).map((name) => `npm package ${name} not found: npm install ${name}`),
+];
+
+/** What the user can do to get private namespaces. */
+export const describeFix = ({ fix, packages }: Obstacle): string => fix ?? packages.map(installHere).join(" && ");

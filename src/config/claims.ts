@@ -1,0 +1,136 @@
+/** Decides what a test claims: what the user expects, or else what the database promises. */
+
+import { parseConsistencyName } from "../../checker/consistency/models.js";
+import { levelNamed, implies, levelProblems } from "../../checker/isolation/levels.js";
+import type { ClaimName } from "../../checker/judge.js";
+import { checkerForWorkload } from "../../checker/workload/workload.js";
+import type { ConfiguredDatabase } from "../core/database.js";
+import { readExpected } from "../core/expectation.js";
+import type { TestSpec, WorkloadInfo } from "../core/test-spec.js";
+import type { Workload } from "../workload/workload.js";
+
+type Claimed = Pick<TestSpec, "claims" | "limits" | "convergesIfReadable" | "unpromised"> & Pick<WorkloadInfo, "check">;
+
+interface Subject {
+  readonly database: Pick<ConfiguredDatabase, "info" | "promises" | "support">;
+  readonly workload: Workload;
+  /** The kinds of faults of the test. */
+  readonly faults: readonly string[];
+}
+
+/** `expect`: absent if the user states nothing. */
+export function chooseClaims(subject: Subject, expect: readonly string[] | undefined, problems: string[]): Claimed {
+  const {
+    database: { promises },
+    workload,
+  } = subject;
+  const checker = workload.check === undefined ? null : checkerForWorkload(workload.check.name);
+  const isRanked = checker === "isolation" && promises.transactions !== null;
+  const check: Claimed["check"] =
+    workload.check === undefined
+      ? null
+      : { ...workload.check, ...(isRanked && { consistency: [promises.transactions] }) };
+  const { claims, models, limits } =
+    expect === undefined
+      ? { claims: [], models: [], limits: [] }
+      : readExpected(expect.join(), checker === "isolation", problems);
+  const limited = limits.length > 0 && { limits };
+  if (promises.always !== undefined) {
+    if (claims.length > 0)
+      problems.push(
+        `--expect ${expect?.join()}: the workload decides what these nodes must provide (expected only limits)`,
+      );
+    return { check, claims: [checker ?? "linearizable", ...promises.always], ...limited };
+  }
+  if (expect === undefined) return claimPromises(subject, check);
+  problems.push(...findExpectProblems(subject, claims, models));
+  return { check: check && models.length > 0 ? { ...check, consistency: models } : check, claims, ...limited };
+}
+
+function claimPromises(
+  { database: { promises, support }, workload, faults }: Subject,
+  check: Claimed["check"],
+): Claimed {
+  const isExcepted = check !== null && promises.except?.includes(check.name) === true;
+  if (check === null || isExcepted || workload.needsExpect === true || (faults.length > 0 && !promises.underFaults))
+    return { check, claims: [] };
+  const { registers, transactions, convergesUnder = faults } = promises;
+  const checker = checkerForWorkload(check.name);
+  const isWeak = checker === null && registers !== null && registers !== "linearizable";
+  const main: readonly ClaimName[] =
+    checker === null
+      ? registers === null
+        ? []
+        : [isWeak ? "consistency" : "linearizable"]
+      : workload.methods !== undefined || isPromised(workload, checker, transactions)
+        ? [checker]
+        : [];
+  // Registers can be read one by one, at the nodes that serve clients.
+  const isReadable = support.operations.includes("dump") || (checker === null && support.clientNodes === "all");
+  const converges =
+    isReadable && workload.methods === undefined && faults.every((kind) => convergesUnder.includes(kind));
+  const unpromised = promises.unpromised?.filter((kind) => faults.includes(kind)) ?? [];
+  return {
+    check: isWeak ? { ...check, consistency: [registers] } : check,
+    claims: converges ? [...main, "converges"] : main,
+    ...(checker === null &&
+      support.clientNodes === "some" &&
+      main.length > 0 &&
+      !converges && { convergesIfReadable: true }),
+    ...(unpromised.length > 0 && { unpromised }),
+  };
+}
+
+/** Whether an isolation level excludes everything that the checker of the workload finds. */
+function isPromised(
+  { requiredIsolation = "snapshot-isolation" }: Workload,
+  checker: ClaimName,
+  isolation: string | null,
+): boolean {
+  if (isolation === null) return false;
+  const [promised, required] = [levelNamed(isolation), levelNamed(requiredIsolation)];
+  return (
+    checker === "isolation" ||
+    (promised.kind === "level" && required.kind === "level" && implies(promised.level, required.level))
+  );
+}
+
+const MEANINGS: { readonly [claim in ClaimName]?: string } = {
+  consistency: "a model such as causal",
+  isolation: "an isolation level such as serializable",
+};
+
+function findExpectProblems(
+  { database: { info, support }, workload }: Subject,
+  claims: readonly ClaimName[],
+  models: readonly string[],
+): readonly string[] {
+  const { name, check, methods } = workload;
+  const checker = check === undefined ? undefined : checkerForWorkload(check.name);
+  const own: readonly ClaimName[] =
+    checker === undefined ? [] : checker === null ? ["linearizable", "consistency", "fresh"] : [checker];
+  // The state of a replica is read as keys and values.
+  const decidable = methods === undefined ? [...own, "converges" as const] : own;
+  const undecided = claims
+    .filter((claim) => !decidable.includes(claim))
+    .flatMap((claim) => (claim === "consistency" && models.length > 0 ? models : claim));
+  const expected =
+    check === undefined
+      ? "converges or limits; add a checker for more"
+      : `some of ${decidable.map((claim) => MEANINGS[claim] ?? claim).join(", ")}`;
+  const wrongModels =
+    checker === "isolation"
+      ? levelProblems(models)
+      : checker === null
+        ? models.map(parseConsistencyName).flatMap((parsed) => (parsed.kind === "problem" ? parsed.problem : []))
+        : [];
+  return [
+    ...wrongModels.map((problem) => `--expect: ${problem}`),
+    ...(undecided.length === 0
+      ? []
+      : [`--expect ${undecided.join(",")} cannot be checked with --workload ${name} (expected ${expected})`]),
+    ...(claims.includes("converges") && !support.operations.includes("dump") && checker !== null
+      ? [`converges requires the state of each node, but the client of ${info.name} has no dump`]
+      : []),
+  ];
+}

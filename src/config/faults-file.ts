@@ -1,0 +1,32 @@
+/** Reads the schedule for `--faults FILE`, written by hand or saved by a run. */
+
+import { existsSync, readFileSync } from "node:fs";
+import { readScript, type TimedFault } from "../../nemesis/index.js";
+import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
+import type { ScriptOptions } from "../../nemesis/schedule/script.js";
+import type { ParseResult } from "../core/test-spec.js";
+import { isDirectory } from "../run/files.js";
+import { readFaultSchedule } from "../run/run-directory.js";
+
+/** Whether the value of `--faults` is the schedule itself, such as "at 2s kill leader for 1s". */
+export const isStatement = (faults: string): boolean => /^at\s/i.test(faults);
+
+/** A file, a run's folder with a faults.json in it, or statements. Problems carry the file and the line. */
+export function readFaultsFile(path: string, options: ScriptOptions): ParseResult<readonly TimedFault[]> {
+  if (isStatement(path)) {
+    const script = readScript(path, options);
+    if (script.ok) return { ok: true, value: script.faults };
+    return { ok: false, problems: script.problems.map(({ text }) => `--faults: ${text}`) };
+  }
+  const hint = DRAWN_KINDS.some((kind) => kind === path.split(",")[0])
+    ? ` (for kinds of faults, use --nemesis ${path})`
+    : "";
+  if (!existsSync(path)) return { ok: false, problems: [`--faults ${path}: no such file${hint}`] };
+  if (isDirectory(path)) {
+    const schedule = readFaultSchedule(path, options);
+    return schedule.ok ? { ok: true, value: schedule.value.faults } : schedule;
+  }
+  const script = readScript(readFileSync(path, "utf8"), options);
+  if (script.ok) return { ok: true, value: script.faults };
+  return { ok: false, problems: script.problems.map(({ line, text }) => `${path}:${line}: ${text}`) };
+}

@@ -1,0 +1,181 @@
+/** Looks up the names and files in a test. Code in those files is executed. */
+
+import { AsyncLocalStorage } from "node:async_hooks";
+import { existsSync } from "node:fs";
+import { resolve, extname, dirname } from "node:path";
+import * as z from "zod";
+import { invalidValue } from "../../checker/base/text.js";
+import type { DefinitionSource } from "../adapter/configure.js";
+import { parseDefinition } from "../adapter/database-schema.js";
+import { createDatabase } from "../adapter/database.js";
+import type { Database } from "../core/database.js";
+import type { ParseResult } from "../core/test-spec.js";
+import { UsageError } from "../core/usage-error.js";
+import { DATABASES } from "../database/catalogue.js";
+import type { DatabasePreset } from "../definition/database.js";
+import { findNodeProgram, createMaelstromDatabase } from "../maelstrom/database.js";
+import { type Given, findPresetCall } from "../option.js";
+import { REFERENCE, reference } from "../reference/database.js";
+import { normalizeOptions, splitSettings } from "./options.js";
+import { withOptions } from "./plan.js";
+import { readConfigFile, locateIn, findSuiteFile } from "./read-file.js";
+import { type TestParts, type Test, splitTest, isTest } from "./test.js";
+
+/** A test with its code. Its options have not been validated. */
+export interface LoadedTest extends TestParts {
+  readonly database: Database;
+  /** How another process gets the same code; null: it cannot, because the test has functions that no file exports. */
+  readonly origin: Origin | null;
+  /** The folder that the file of a schedule is named from. Default: the working directory. */
+  readonly scheduleFolder?: string;
+}
+
+export interface Origin {
+  /** A name, a file, or a definition without functions. With `test`: the file of a suite. */
+  readonly database: unknown;
+  readonly cwd: string;
+  /** The index of a test in the suite. */
+  readonly test?: number;
+}
+
+type Locate = DefinitionSource["locate"];
+
+const MAELSTROM_PREFIX = "maelstrom:";
+const NAMES = [REFERENCE, ...DATABASES.keys(), `${MAELSTROM_PREFIX}PROGRAM`].join(", ");
+
+export const isBuiltIn = (name: string): boolean => name === REFERENCE || DATABASES.has(name);
+
+const refuse = (...problems: readonly string[]) => ({ ok: false, problems }) as const;
+
+const hasFunctions = (value: unknown): boolean =>
+  typeof value === "function" ||
+  (typeof value === "object" && value !== null && Object.values(value).some(hasFunctions));
+
+/** `cwd`: where files are named from, and where the programs of a definition start. */
+export async function loadTest({ database, ...rest }: Test, cwd: string): Promise<ParseResult<LoadedTest>> {
+  const problems: string[] = [];
+  const own = splitTest(rest, problems);
+  const loaded = await loadDatabase(database, cwd);
+  if (!loaded.ok || problems.length > 0) return refuse(...problems, ...(loaded.ok ? [] : loaded.problems));
+  return { ok: true, value: { ...addParts(loaded.value, own), ...(hasCode(own) && { origin: null }) } };
+}
+
+const hasCode = ({ workload, faults, checkers }: TestParts): boolean =>
+  workload !== undefined || faults.length + checkers.length > 0;
+
+export const addParts = (
+  base: LoadedTest,
+  { workload = base.workload, faults, checkers, options }: TestParts,
+): LoadedTest => ({
+  ...withOptions(base, options),
+  workload,
+  faults: [...base.faults, ...faults],
+  checkers: [...base.checkers, ...checkers],
+});
+
+/** `given`: anything that `database` of a test takes, or a whole test. */
+export async function loadDatabase(given: unknown, cwd: string, locate?: Locate): Promise<ParseResult<LoadedTest>> {
+  const found = (database: Database, portable: unknown, set: Given = {}): ParseResult<LoadedTest> => ({
+    ok: true,
+    value: {
+      database,
+      faults: [],
+      checkers: [],
+      options: { set },
+      origin: portable === null ? null : { database: portable, cwd },
+    },
+  });
+  if (isTest(given)) return loadTest(given, cwd);
+  const call = findPresetCall(given);
+  const name = call?.name ?? (typeof given === "string" ? given : undefined);
+  if (name === undefined) {
+    if (typeof given === "object" && given !== null && "configure" in given) return found(given as Database, null); // the compiler checks it
+    const isPreset = typeof given === "function" && "create" in given;
+    if (!isPreset && (typeof given !== "object" || given === null))
+      return refuse(invalidValue("database", String(given), `expected a definition, or one of ${NAMES}`));
+    const preset = isPreset ? (given as unknown as DatabasePreset) : null;
+    const known = [...DATABASES].find(([, one]) => one === preset)?.[0];
+    if (known !== undefined) return loadDatabase(known, cwd);
+    const parsed = parseDefinition(preset === null ? given : preset());
+    if (!parsed.ok) return parsed;
+    const source = { definition: preset ?? parsed.value, isBuiltIn: false, cwd: resolve(cwd), locate };
+    return found(createDatabase(source, parsed.value.name), hasFunctions(given) ? null : given);
+  }
+  if (name === REFERENCE) return found(reference(), name, call?.given);
+  const definition = DATABASES.get(name);
+  if (definition !== undefined)
+    return found(createDatabase({ definition, isBuiltIn: true, cwd: resolve(".") }, name), name, call?.given);
+  if (!name.startsWith(MAELSTROM_PREFIX)) return loadFile(name, cwd);
+  const file = findNodeProgram(name.slice(MAELSTROM_PREFIX.length), cwd);
+  return file === null
+    ? refuse(invalidValue("--db", name, "no such program"))
+    : found(createMaelstromDatabase({ file, args: [] }), name);
+}
+
+/** `db`: a name or a file. Default: the reference store. @throws UsageError */
+export async function requireDatabase(db: string = REFERENCE): Promise<LoadedTest> {
+  const loaded = await loadDatabase(db, ".");
+  if (loaded.ok) return loaded.value;
+  throw new UsageError("invalid database:", loaded.problems);
+}
+
+/** Options of a suite that belong to its database, and not to a test of it. */
+export const DATABASE_OPTIONS = [
+  "set",
+  "isolation",
+  "dbBin",
+  "dbImage",
+  "endpoints",
+  "nodeCommand",
+  "nodes",
+  "network",
+];
+
+const suitePart = z.object({ database: z.unknown().optional(), run: z.record(z.string(), z.unknown()).optional() });
+/** The parts of a suite that choose its database. */
+const suiteOutline = suitePart.extend({ tests: z.array(suitePart) });
+
+/** Files that are being loaded, to find those that name themselves. */
+const loading = new AsyncLocalStorage<readonly string[]>();
+
+/** The file has a definition, a test, or a suite whose tests agree on their database. */
+async function loadFile(name: string, cwd: string): Promise<ParseResult<LoadedTest>> {
+  const file = resolve(cwd, name);
+  if (!existsSync(file) || extname(file) === "") {
+    const expected = `expected one of ${NAMES}, or the file of a definition or test such as ./mydb.ts`;
+    return refuse(invalidValue("--db", name, /[/\\.]/.test(name) ? "no such file" : expected));
+  }
+  const inFile = (...problems: readonly string[]) => refuse(...problems.map((problem) => `${name}: ${problem}`));
+  const outer = loading.getStore() ?? [];
+  if (outer.includes(file)) return inFile("names itself as its database");
+  const read = await readConfigFile(file);
+  if ("problems" in read) return inFile(...read.problems);
+  const suite = suiteOutline.safeParse(read.data).data;
+  const [first, ...others] =
+    suite === undefined ? [{ database: read.data }] : suite.database === undefined ? suite.tests : [suite];
+  if (others.some(({ database }) => database !== first?.database))
+    return inFile("its tests use different databases (choose one with --db NAME, --db FILE or --db reference)");
+  const given = suite === undefined ? read.data : (first?.database ?? REFERENCE);
+  const locate = locateIn(name, read, suite === undefined ? [] : ["database"]);
+  const loaded = await loading.run([...outer, file], () => loadDatabase(given, dirname(file), locate));
+  if (!loaded.ok) return inFile(...loaded.problems);
+  // `kvtest ci` reports the problems of the others.
+  const run = normalizeOptions({ ...suite?.run, ...(first && "run" in first && first.run) }, () => undefined);
+  const options = {
+    ...Object.fromEntries(DATABASE_OPTIONS.map((option) => [option, run[option]])),
+    set: splitSettings(run).database,
+  };
+  return { ok: true, value: { ...withOptions(loaded.value, options), origin: { database: name, cwd } } };
+}
+
+/**
+ * The `kvtest.config.*` in the current directory. Null: there is no such file, or it only tests the reference store.
+ * @throws UsageError if the file cannot be read, or has several databases
+ */
+export async function findProjectDatabase(): Promise<{ readonly file: string; readonly loaded: LoadedTest } | null> {
+  const file = findSuiteFile(".");
+  if (file === null) return null;
+  const loaded = await loadFile(file, ".");
+  if (!loaded.ok) throw new UsageError(`cannot use the database of ${file}:`, loaded.problems);
+  return loaded.value.database.name === REFERENCE && !hasCode(loaded.value) ? null : { file, loaded: loaded.value };
+}

@@ -1,0 +1,274 @@
+/** The options of a test, for the command line, YAML and programs. */
+
+import * as z from "zod";
+import { toKebabCase, invalidValue } from "../../checker/base/text.js";
+import type { ConsistencyName } from "../../checker/consistency/models.js";
+import type { LevelName } from "../../checker/isolation/levels.js";
+import type { ClaimName } from "../../checker/judge.js";
+import { TIMINGS, TARGETS, TRIGGERS } from "../../nemesis/schedule/schedule-options.js";
+import { NODE_NAME } from "../../nemesis/system.js";
+import { NODES_MAX, nameNodes, NAMED_NODES_MAX } from "../core/test-spec.js";
+import {
+  text,
+  list,
+  defineType,
+  integer,
+  option,
+  PERCENT,
+  duration,
+  orWord,
+  decimal,
+  SWITCH,
+  timeRange,
+  choice,
+  type Inputs,
+  type Given,
+  findOption,
+  formatValue,
+} from "../option.js";
+import { REFERENCE_OPTIONS } from "../reference/settings.js";
+import { isFaultSetting } from "./faults.js";
+
+type Limit = `${string}${"<" | ">" | "="}${string}` | `converges within ${string}`;
+/** A check, a consistency model, an isolation level, or a limit such as "p99 < 50ms". */
+export type Expect = ClaimName | ConsistencyName | LevelName | Limit;
+
+const PAIRS = z.custom<{ readonly [name: string]: unknown } | string | readonly string[]>().meta({ form: "pairs" });
+
+const NODES = defineType<number | readonly string[], readonly string[]>(
+  "<n>",
+  `an integer from 1 to ${NODES_MAX}`,
+  (given) => {
+    const count = integer({ min: 1, max: NODES_MAX }).safeParse(given).data;
+    return count === undefined ? undefined : nameNodes(count);
+  },
+);
+const NODE_NAMES = z
+  .array(z.string().regex(NODE_NAME))
+  .min(1)
+  .max(NAMED_NODES_MAX)
+  .refine((names) => new Set(names).size === names.length);
+
+/** The options of `kvtest cluster start`, which a test has too. */
+export const CLUSTER_OPTIONS = {
+  seed: option("repeat the random choices", integer({ min: 0, max: 2 ** 32 - 1 }), { group: "Test:" }),
+  set: option("setting of the database, the workload or a fault", PAIRS, {
+    placeholder: "<name=value>",
+    group: "Cluster:",
+  }),
+  nodes: option(
+    "number of nodes (default: 5; --db: usually 3)",
+    z.custom<z.input<typeof NODES>>().transform((given, context): readonly string[] => {
+      const parsed = (Array.isArray(given) ? NODE_NAMES : NODES).safeParse(given);
+      if (parsed.success) return parsed.data;
+      context.addIssue(
+        Array.isArray(given) ? "expected different names, such as n1,n2,n3" : parsed.error.issues[0]!.message,
+      );
+      return z.NEVER;
+    }),
+    { placeholder: "<n>", group: "Cluster:" },
+  ),
+  ...REFERENCE_OPTIONS,
+  datacenters: option("places the nodes, such as eu=3,us=3,asia=1; the first one has the leader", list(), {
+    placeholder: "<sizes>",
+  }),
+  wanDelay: option("round trips between data centres, such as eu-us=80,eu-asia=160 (default: none)", list(), {
+    placeholder: "<ms>",
+  }),
+  wanJitter: option("maximum deviation of these delays", PERCENT, { default: "10%" }),
+};
+
+export const LOAD_OPTIONS = {
+  workload: option("register by default; without a name: list all", text(), { placeholder: "[name]", group: "Test:" }),
+  timeLimit: option("how long clients run", duration({ min: 0.1, max: 86_400 }, "s"), {
+    alias: "duration",
+    default: 15,
+    group: "Test:",
+  }),
+  operations: option(
+    "end before the time limit, as soon as this many operations have succeeded",
+    integer({ min: 1, max: 1e9 }),
+  ),
+  concurrency: option("number of clients", integer({ min: 1, max: 10_000 }), {
+    alias: "clients",
+    default: 10,
+    group: "Test:",
+  }),
+  rate: option("rate of all clients, or max", orWord("max", decimal({ min: 0, max: 1e6 })), {
+    placeholder: "<ops/s>",
+    default: 500,
+    group: "Test:",
+  }),
+  expect: option("such as causal,converges or 'p99 < 50ms'", list<Expect | readonly Expect[]>(), {
+    placeholder: "<what>",
+    group: "Test:",
+  }),
+  timeout: option(
+    "how long a client waits for a reply; the default grows with delays above 200 ms",
+    duration({ min: 10, max: 600_000 }, "ms"),
+    { default: 1000 },
+  ),
+  allowVacuous: option("accept runs without successful operations or effective faults", SWITCH),
+};
+
+export const NEMESIS_OPTIONS = {
+  nemesis: option("partition,kill,... or all", list(), { placeholder: "<faults>", default: "none", group: "Faults:" }),
+  faults: option("faults from a file or an earlier run", text(), { placeholder: "<schedule>", group: "Faults:" }),
+  nemesisInterval: option(
+    "mean time between faults of a kind (default: a third of the run, at most 5 s)",
+    duration({ min: 0.01, max: 86_400 }, "s"),
+  ),
+  faultLength: option(
+    "how long a fault lasts, such as 5ms..20s (default: half of the interval, at most 5 s)",
+    timeRange({ min: 1, max: 86_400_000 }),
+  ),
+  schedule: option("how faults are distributed over time", choice(TIMINGS), { default: "intervals" }),
+  target: option(
+    "leader: aim faults at the leader; datacenter, all: kill and pause whole data centres, or all nodes at once",
+    choice(TARGETS),
+    { placeholder: "<what>" },
+  ),
+  after: option(
+    "start each fault after an election, or right after an acknowledged write (default: half of the kills follow a write)",
+    choice(TRIGGERS),
+    { placeholder: "<event>" },
+  ),
+  allowIdleKinds: option("pass if one kind of fault took effect (default: each kind must)", SWITCH),
+};
+
+export const HOST_OPTIONS = {
+  hosts: option("remote hosts, as ssh knows them, such as db-1,db-2,db-3", list(), { placeholder: "<names>" }),
+  via: option(
+    "opens a connection to host {}, such as 'docker exec -i {}' or 'kubectl exec -i {} --', which are untested (default: ssh {})",
+    text(),
+    { placeholder: "<command>" },
+  ),
+};
+
+export const PLACEMENT_OPTIONS = {
+  simulate: option("virtual time: fast and deterministic", SWITCH, { group: "Test:" }),
+  // `hosts` chooses the other kind.
+  network: option(
+    "links (proxies on 127.0.0.1), namespaces (a sandbox for each node; the default with --db on Linux) or direct (no network faults)",
+    choice(["links", "namespaces", "direct"]),
+    { placeholder: "<kind>" },
+  ),
+  dbBin: option("with --db: where its programs are, before PATH; for example another version", text(), {
+    placeholder: "<dir>",
+  }),
+  dbImage: option(
+    "with --db: take its programs from a container image, such as postgres:17, through podman or Docker (untested)",
+    text(),
+    { placeholder: "<image>" },
+  ),
+  endpoints: option("with --db: test a cluster that runs already", list(), { placeholder: "<host:port,...>" }),
+  nodeCommand: option(
+    "with --endpoints: how to kill, start, pause or resume a node, such as kill='ssh {host} pkill -9 etcd'; repeatable",
+    PAIRS,
+    { placeholder: "<action=command>" },
+  ),
+  ...HOST_OPTIONS,
+};
+
+export const TEST_OPTIONS = { ...LOAD_OPTIONS, ...NEMESIS_OPTIONS, ...CLUSTER_OPTIONS, ...PLACEMENT_OPTIONS };
+
+/** On the command line, the database is an option too. */
+export const DB_OPTION = {
+  db: option("etcd, redis, ..., ./mydb.ts or reference", text(), { placeholder: "<name|file>", group: "Cluster:" }),
+};
+
+/** The options of a test in camel case: `{ nodes: 3, timeLimit: "10s", set: { wait: 1 } }`. */
+export type TestOptions = Inputs<typeof TEST_OPTIONS>;
+
+/** Options by their names in camel case, with pairs as objects. Their values have not been validated. */
+export type GivenOptions = Given & { readonly set?: Given; readonly nodeCommand?: Given };
+
+/** Names may be in camel case or kebab case. Reports those that are unknown or given twice. */
+export function normalizeOptions(given: object, report: (problem: string, name: string) => void): GivenOptions {
+  const options = new Map<string, unknown>();
+  for (const [written, value] of Object.entries(given)) {
+    if (value === undefined) continue;
+    const name = findOption(TEST_OPTIONS, written);
+    const known = Object.keys(TEST_OPTIONS).map(toKebabCase).join(", ");
+    if (name === undefined) report(`${written}: unknown option (expected one of ${known})`, written);
+    else if (options.has(name)) report(`${written}: is set twice`, written);
+    else if (name !== "set" && name !== "nodeCommand") options.set(name, value);
+    else
+      options.set(
+        name,
+        readPairs(name, value, (problem) => report(problem, written)),
+      );
+  }
+  return Object.fromEntries(options);
+}
+
+/** "a=1,b=2" has two settings, and "a=1,2" one. A command is never split. */
+export const splitPairs = (given: string): readonly string[] => given.split(/, *(?=[\w.-]+=)/);
+
+function readPairs(name: "set" | "nodeCommand", value: unknown, report: (problem: string) => void): Given {
+  if (typeof value === "object" && value !== null && !Array.isArray(value)) return { ...value };
+  const flag = `--${toKebabCase(name)}`;
+  const pairs = new Map<string, string>();
+  for (const pair of [value]
+    .flat()
+    .map(String)
+    .flatMap((one) => (name === "set" ? splitPairs(one) : one))) {
+    const [, key, own] = /^\s*([\w.-]+)=(.*)$/s.exec(pair) ?? [];
+    if (key === undefined || own === undefined) report(invalidValue(flag, pair, "expected NAME=VALUE"));
+    else if ((pairs.get(key) ?? own) !== own)
+      report(`${flag}: ${key} has several values: ${key}=${pairs.get(key)}, ${pair} (expected one)`);
+    else pairs.set(key, own);
+  }
+  return Object.fromEntries(pairs);
+}
+
+export const omit = (given: Given, names: readonly string[]): Given =>
+  Object.fromEntries(Object.entries(given).filter(([name]) => !names.includes(name)));
+
+/** `given` has precedence, also over options of `base` that would contradict it. */
+export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOptions {
+  const has = (name: string): boolean => given[name] !== undefined;
+  const named = new Set(
+    [...Object.keys(given.set ?? {}), ...Object.keys(REFERENCE_OPTIONS).filter(has)].map(toKebabCase),
+  );
+  const isNamed = (name: string): boolean => named.has(toKebabCase(name));
+  const drawn = has("nemesis") || has("faults") ? given["nemesis"] : base["nemesis"];
+  const replaced = [
+    ...Object.keys(REFERENCE_OPTIONS).filter(isNamed),
+    ...(has("nemesis") || has("faults") ? ["nemesis", "faults"] : []),
+    // An interval among the defaults is for the tests with faults.
+    ...(String(drawn ?? "none") === "none" ? ["nemesisInterval"] : []),
+    ...(["hosts", "datacenters", "endpoints"].some(has) ? ["nodes"] : []),
+  ];
+  const inherited = base.set ?? {};
+  const set = { ...omit(inherited, Object.keys(inherited).filter(isNamed)), ...given.set };
+  return { ...omit(base, replaced), ...Object.fromEntries(Object.entries(given).filter(([name]) => has(name))), set };
+}
+
+export const WORKLOAD_PREFIX = "workload.";
+
+/** Sorts `set` by its owners: `workload.keys`, `delay.latency`, and the rest for the database. */
+export function splitSettings({ set = {} }: GivenOptions): {
+  readonly [owner in "database" | "workload" | "faults"]: Given;
+} {
+  const parts = { database: new Map(), workload: new Map(), faults: new Map() };
+  for (const [name, value] of Object.entries(set)) {
+    if (value === undefined) continue;
+    if (name.startsWith(WORKLOAD_PREFIX)) parts.workload.set(name.slice(WORKLOAD_PREFIX.length), value);
+    else parts[isFaultSetting(name) ? "faults" : "database"].set(name, value);
+  }
+  return {
+    database: Object.fromEntries(parts.database),
+    workload: Object.fromEntries(parts.workload),
+    faults: Object.fromEntries(parts.faults),
+  };
+}
+
+/** The options as arguments of `kvtest run`, for people to copy. No program reads them. */
+export const formatOptions = (options: GivenOptions): readonly string[] =>
+  Object.entries(options).flatMap(([name, value]) => {
+    const flag = `--${toKebabCase(name)}`;
+    if (value === undefined || value === false) return [];
+    if (name !== "set" && name !== "nodeCommand") return value === true ? [flag] : [flag, formatValue(value)];
+    return Object.entries(options[name] ?? {}).flatMap(([key, own]) => [flag, `${key}=${formatValue(own)}`]);
+  });

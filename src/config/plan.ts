@@ -1,0 +1,240 @@
+/** Validates a test, fills in its defaults and draws its faults. Starts nothing, and returns all problems at once. */
+
+import { randomInt } from "node:crypto";
+import { invalidValue, formatList } from "../../checker/base/text.js";
+import type { RunnableTest, ConfiguredDatabase, Placement, DatabaseSupport } from "../core/database.js";
+import type { ParseResult, TestSpec, ScheduledTest } from "../core/test-spec.js";
+import { UsageError } from "../core/usage-error.js";
+import { readOptions, readSettings, type Given, parseValue, choice } from "../option.js";
+import { WORKLOADS } from "../workload/presets.js";
+import { type Workload, listMethods } from "../workload/workload.js";
+import { chooseClaims } from "./claims.js";
+import { readNemesis, createSchedule, listFaultNames, findUnsupportedFaults } from "./fault-schedule.js";
+import type { LoadedTest } from "./load.js";
+import {
+  type GivenOptions,
+  mergeOptions,
+  normalizeOptions,
+  CLUSTER_OPTIONS,
+  LOAD_OPTIONS,
+  splitSettings,
+  WORKLOAD_PREFIX,
+} from "./options.js";
+import { readPlacement, readDatabaseSettings } from "./placement.js";
+import { withoutFaults, expandAllFaults } from "./possible-faults.js";
+
+/** A test that is ready to run. */
+export interface PlannedTest extends RunnableTest {
+  /** What it was planned from. */
+  readonly loaded: LoadedTest;
+}
+
+export const withOptions = (loaded: LoadedTest, options: GivenOptions): LoadedTest => ({
+  ...loaded,
+  options: mergeOptions(loaded.options, options),
+});
+
+/** `freshSeed`: for a test without one. */
+export function planTest(loaded: LoadedTest, freshSeed = randomInt(2 ** 32)): ParseResult<PlannedTest> {
+  const problems: string[] = [];
+  const cluster = configureCluster(loaded, freshSeed, problems);
+  if (cluster === null) return { ok: false, problems };
+  const plan = (options: GivenOptions, earlier: readonly string[] = []) =>
+    planOnCluster({ ...loaded, options }, cluster, [...earlier]);
+  if (String(loaded.options["nemesis"]) !== "all") return plan(loaded.options, problems);
+  const calm = plan(withoutFaults(loaded.options), problems);
+  const expanded = calm.ok ? expandAllFaults(calm.value, loaded.options) : calm;
+  return expanded.ok ? plan(expanded.value) : expanded;
+}
+
+/** @throws UsageError with all problems */
+export function requirePlan(loaded: LoadedTest, freshSeed?: number): PlannedTest {
+  const planned = planTest(loaded, freshSeed);
+  if (planned.ok) return planned.value;
+  throw new UsageError("invalid options:", planned.problems);
+}
+
+/** The same cluster with other options for its workload and faults. Cheaper than `planTest`, which configures the database. */
+export const replanTest = ({ loaded, database, test }: PlannedTest, options: GivenOptions): ParseResult<PlannedTest> =>
+  planOnCluster({ ...loaded, options }, { database, placement: test, freshSeed: test.seed });
+
+/** The first half of planning. Null after adding problems. */
+export function configureCluster(loaded: LoadedTest, freshSeed: number, problems: string[]): PlanContext | null {
+  const placement = readPlacement(loaded.options, problems);
+  const database = loaded.database.configure(
+    readDatabaseSettings(loaded.database, loaded.options, problems),
+    placement,
+    problems,
+  );
+  return database && { database, placement, freshSeed };
+}
+
+export interface PlanContext {
+  readonly database: ConfiguredDatabase;
+  readonly placement: Pick<Placement, "datacenters" | "simulated">;
+  readonly freshSeed: number;
+}
+
+export function planOnCluster(
+  loaded: LoadedTest,
+  { database, placement, freshSeed }: PlanContext,
+  problems: string[] = [],
+): ParseResult<PlannedTest> {
+  const { info, nodes, network, support } = database;
+  const { datacenters, simulated } = placement;
+  const defaults = normalizeOptions(database.defaults, (problem) =>
+    problems.push(`run.${problem}, in the definition of ${info.name}`),
+  );
+  const options = mergeOptions(defaults, loaded.options);
+  const {
+    seed = freshSeed,
+    timeLimit: timeLimitMs,
+    ...load
+  } = readOptions({ seed: CLUSTER_OPTIONS.seed, ...LOAD_OPTIONS }, options, problems);
+  const workload = chooseWorkload(loaded, database, load.workload ?? "register", problems);
+  const cluster = {
+    seed,
+    nodes,
+    ...(datacenters && { datacenters }),
+    ...(network && { network }),
+    ...(simulated === true && { simulated }),
+    timeLimitMs,
+  };
+  const drawn = readNemesis(options, { ...cluster, own: loaded.faults.map(({ name }) => name) }, problems);
+  const schedule =
+    problems.length > 0 ? null : createSchedule({ ...cluster, nemesis: drawn }, support, loaded.scheduleFolder ?? ".");
+  if (schedule?.ok === false) problems.push(...schedule.problems);
+  const faults = schedule?.ok === true ? schedule.value : [];
+  const nemesis = drawn.script === undefined ? drawn : { ...drawn, faults: listFaultNames(faults) };
+  if (workload === null) return { ok: false, problems };
+  const { check, ...claimed } = chooseClaims({ database, workload, faults: nemesis.faults }, load.expect, problems);
+  const { name, options: values = {}, description = [], operations } = workload;
+  const test: TestSpec = {
+    ...cluster,
+    database: info,
+    workload: {
+      name,
+      isBuiltIn: loaded.workload === undefined,
+      options: values,
+      description,
+      check,
+      ...(operations && { operations }),
+    },
+    concurrency: load.concurrency,
+    ...(load.operations !== undefined && { operations: load.operations }),
+    rate: load.rate,
+    timeoutMs: options["timeout"] === undefined ? (workload.timeoutMs ?? load.timeout) : load.timeout,
+    nemesis,
+    ...claimed,
+    ...(loaded.checkers.length > 0 && { checkers: loaded.checkers.map((checker) => checker.name) }),
+  };
+  problems.push(...(database.findProblems?.(test) ?? []));
+  if (problems.length > 0) return { ok: false, problems };
+  return {
+    ok: true,
+    value: {
+      test,
+      schedule: { format: 1, faults },
+      database,
+      workload,
+      faults: loaded.faults,
+      checkers: loaded.checkers,
+      loaded,
+    },
+  };
+}
+
+/** Null after adding a problem. */
+function chooseWorkload(
+  { workload: own, options }: LoadedTest,
+  database: ConfiguredDatabase,
+  name: string,
+  problems: string[],
+): Workload | null {
+  const settings = splitSettings(options).workload;
+  if (own !== undefined && (options["workload"] ?? own.name) !== own.name)
+    problems.push(invalidValue("--workload", name, `the test has its own, ${own.name}`));
+  if (own !== undefined && database.workloads !== undefined)
+    problems.push(`${database.info.name} supports only its own workloads`);
+  if (own !== undefined)
+    readSettings({}, settings, problems, { owner: `the workload ${own.name}`, prefix: WORKLOAD_PREFIX });
+  const workload = own ?? createWorkload(database, name, settings, problems);
+  const problem = workload && explainUnsupportedWorkload(workload, database);
+  if (problem !== null) problems.push(problem);
+  return workload;
+}
+
+/** One of the database's own workloads, or else of kvtest's. Null after adding a problem. */
+export function createWorkload(
+  { workloads, support }: ConfiguredDatabase,
+  name: string,
+  settings: Given,
+  problems: string[],
+): Workload | null {
+  const names = workloads === undefined ? [...WORKLOADS.keys()] : Object.keys(workloads);
+  if (parseValue("--workload", name, choice(names), problems) === undefined) return null;
+  const preset = workloads === undefined ? WORKLOADS.get(name) : undefined;
+  const values = readSettings(preset?.options ?? {}, settings, problems, {
+    owner: `the workload ${name}`,
+    prefix: WORKLOAD_PREFIX,
+  });
+  if (preset === undefined) return workloads?.[name] ?? null;
+  problems.push(...(preset.findProblems?.(values) ?? []));
+  if (!("cas" in preset.options)) return preset.create(values);
+  // Compare-and-set is left out where there is none, and by default where it is not atomic.
+  const hasCas = support.operations.includes("cas");
+  if (values["cas"] === true && !hasCas)
+    problems.push(`--set workload.cas=on: ${support.lacks?.["cas"] ?? "the client has no cas"}`);
+  const isWanted = values["cas"] === true || Number(Reflect.get(values["mix"] ?? {}, "cas")) > 0;
+  return preset.create(hasCas && (isWanted || support.hasWeakCas !== true) ? values : { ...values, cas: false });
+}
+
+/** The names of kvtest's workloads that the client of the database supports. */
+export const listWorkloads = (support: Pick<DatabaseSupport, "operations" | "transactions">): readonly string[] =>
+  [...WORKLOADS].filter(([, preset]) => findMissingMethods(preset(), support).length === 0).map(([name]) => name);
+
+function findMissingMethods(
+  workload: Workload,
+  { operations, transactions }: Pick<DatabaseSupport, "operations" | "transactions">,
+): readonly string[] {
+  const isListed = transactions?.includes(workload.check?.name ?? workload.name) !== false;
+  return listMethods(workload).filter((method) => !operations.includes(method) || (method === "transact" && !isListed));
+}
+
+function explainUnsupportedWorkload(workload: Workload, database: ConfiguredDatabase): string | null {
+  const { support, info } = database;
+  const missing = findMissingMethods(workload, support);
+  if (missing.length === 0) return null;
+  const others = listWorkloads(support);
+  const hint =
+    support.lacks?.[missing[0]!] ??
+    (others.length === 0 ? "it supports no workload of kvtest" : `expected one of ${others.join(", ")}`);
+  return `--workload ${workload.name} requires a client with ${formatList(missing)}, which ${info.title ?? info.name} does not have (${hint})`;
+}
+
+/** Whether the test has a workload, faults or checkers that only its file can bring. */
+export const hasOwnCode = ({ workload, nemesis, checkers }: TestSpec): boolean =>
+  !workload.isBuiltIn || nemesis.own !== undefined || checkers !== undefined;
+
+/** Gives a test that was planned before its code again. The settings of the database are those of `loaded`. */
+export function restoreTest(loaded: LoadedTest, { test, schedule }: ScheduledTest): ParseResult<PlannedTest> {
+  const problems: string[] = [];
+  const { nodes, datacenters, network, simulated } = test;
+  const placement = { ...readPlacement(loaded.options, problems), nodes, datacenters, network, simulated };
+  const database = loaded.database.configure(
+    readDatabaseSettings(loaded.database, loaded.options, problems),
+    placement,
+    problems,
+  );
+  const workload =
+    database && (loaded.workload ?? createWorkload(database, test.workload.name, test.workload.options, problems));
+  if (database === null || workload === null) return { ok: false, problems };
+  problems.push(...findUnsupportedFaults(test, database.support, schedule.faults));
+  if (problems.length > 0) return { ok: false, problems };
+  const { options = {}, description = [] } = workload;
+  const restored = { ...test, database: database.info, workload: { ...test.workload, options, description } };
+  return {
+    ok: true,
+    value: { test: restored, schedule, database, workload, faults: loaded.faults, checkers: loaded.checkers, loaded },
+  };
+}

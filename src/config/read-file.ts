@@ -1,0 +1,83 @@
+/** Finds and reads the files that define suites and databases: YAML, TypeScript or JavaScript. */
+
+import { existsSync, readFileSync } from "node:fs";
+import { extname, join } from "node:path";
+import { isNode, LineCounter } from "yaml";
+import { errorMessage } from "../../checker/base/text.js";
+import { parseYaml } from "../../nemesis/schedule/parse-yaml.js";
+import { importUserModule } from "../core/user-module.js";
+
+/** In the order of precedence. */
+export const SUITE_FILES = [
+  "kvtest.config.ts",
+  "kvtest.config.mts",
+  "kvtest.config.js",
+  "kvtest.config.mjs",
+  "kvtest.config.yaml",
+  "kvtest.config.yml",
+] as const;
+
+/** Code in the file is executed. */
+export const readConfigFile = (file: string): Promise<ReadSuccess | ReadFailure> =>
+  /^\.ya?ml$/.test(extname(file)) ? Promise.resolve(readYaml(file)) : readModule(file);
+
+/** `given`: a file, or a directory to search. */
+export function findSuiteFile(given: string): string | null {
+  if (SUITE_FILES.some((name) => existsSync(join(given, name)))) {
+    const found = SUITE_FILES.find((name) => existsSync(join(given, name))) ?? "";
+    return given === "." ? found : join(given, found);
+  }
+  return existsSync(given) && extname(given) !== "" ? given : null;
+}
+
+export interface ReadSuccess {
+  readonly data: unknown;
+  /** The line of a value, given its path in the data, or of the closest enclosing value; null: unknown. */
+  readonly lineOf: (path: readonly (string | number)[]) => number | null;
+}
+
+/** Gives "file:line" for the fields of the value at this path. */
+export const locateIn =
+  (file: string, { lineOf }: ReadSuccess, path: readonly (string | number)[]) =>
+  (field: readonly string[]): string =>
+    [file, lineOf([...path, ...field]) ?? []].flat().join(":");
+
+interface ReadFailure {
+  readonly problems: readonly string[];
+}
+
+function readYaml(file: string): ReadSuccess | ReadFailure {
+  const lines = new LineCounter();
+  let document: ReturnType<typeof parseYaml>;
+  let data: unknown;
+  try {
+    document = parseYaml(readFileSync(file, "utf8"), lines);
+    const wrong = [...document.errors, ...document.warnings];
+    if (wrong.length > 0)
+      return { problems: wrong.map(({ pos, message }) => `line ${lines.linePos(pos[0]).line}: ${message}`) };
+    data = document.toJS();
+  } catch (error) {
+    return { problems: [errorMessage(error)] };
+  }
+  return {
+    data,
+    lineOf: (path) => {
+      for (let length = path.length; length > 0; length--) {
+        const node = document.getIn(path.slice(0, length), true);
+        if (isNode(node) && node.range !== null && node.range !== undefined) return lines.linePos(node.range[0]).line;
+      }
+      return 1;
+    },
+  };
+}
+
+/** Loads TypeScript and JavaScript without a build step. */
+async function readModule(file: string): Promise<ReadSuccess | ReadFailure> {
+  try {
+    const data = await importUserModule(file);
+    return { data, lineOf: () => null };
+  } catch (error) {
+    const message = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+    return { problems: [message] };
+  }
+}

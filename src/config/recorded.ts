@@ -1,0 +1,94 @@
+/** Plans the test of an earlier run again. A run directory is untrusted: it can only choose among the built-in databases. */
+
+import { resolve } from "node:path";
+import { PLAIN_VALUE } from "../adapter/configure.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import { HIDDEN } from "../core/secrets.js";
+import type { ParseResult, ScheduledTest, RunConfig, TestSpec, SuiteTestReference } from "../core/test-spec.js";
+import { formatValue } from "../option.js";
+import { readConfig, readFaultSchedule } from "../run/run-directory.js";
+import { isBuiltIn, loadDatabase, type LoadedTest } from "./load.js";
+import type { GivenOptions } from "./options.js";
+import { hasOwnCode, type PlannedTest, withOptions, restoreTest } from "./plan.js";
+import { loadSuite } from "./suite.js";
+
+const refuse = (...problems: readonly string[]) => ({ ok: false, problems }) as const;
+
+/** The test and the schedule of the run in `dir`, with its seed. */
+export function readRecordedTest(dir: string): ParseResult<ScheduledTest & Pick<RunConfig, "suite">> {
+  const config = readConfig(dir);
+  if (!config.ok) return config;
+  const schedule = readFaultSchedule(dir, config.value);
+  if (!schedule.ok) return schedule;
+  const { format: _f, id: _i, version: _v, startedAt: _s, command: _c, suite, ...test } = config.value;
+  return { ok: true, value: { test, schedule: schedule.value, suite } };
+}
+
+/** Whether a test can be repeated only with a file that the user names. */
+export const needsUserCode = (test: TestSpec): boolean =>
+  hasOwnCode(test) || !test.database.isBuiltIn || !isBuiltIn(test.database.name);
+
+/** `db`: the file that the user named for anything that is not built in. `options`: such as the programs that the user names. */
+export async function loadRecordedTest(
+  recorded: ScheduledTest,
+  db: string | undefined,
+  options: GivenOptions,
+): Promise<ParseResult<PlannedTest>> {
+  const { test } = recorded;
+  const { name, isAttached, image, messages } = test.database;
+  if (isAttached === true) return refuse(`${name} was running already: test it again with --endpoints`);
+  if (image !== undefined && options["dbBin"] === undefined && options["dbImage"] === undefined)
+    return refuse(`its programs were those of an image: add --db-image ${quoteArgument(image)}`);
+  if (db === undefined && hasOwnCode(test))
+    return refuse("the test has code of its own: name the file that exports it with --db FILE");
+  if (db === undefined && needsUserCode(test))
+    return refuse(
+      `${name} is not built in: name ${messages === "maelstrom" ? "its program with --db maelstrom:PROGRAM" : "its definition with --db FILE"}`,
+    );
+  const loaded = await loadDatabase(db ?? name, ".");
+  if (!loaded.ok) return loaded;
+  const mismatch = findMismatch(test, loaded.value);
+  return mismatch === null
+    ? repeatTest(withOptions(loaded.value, options), recorded)
+    : refuse(`--db ${quoteArgument(db ?? name)} ${mismatch}`);
+}
+
+/** The recorded test, with its settings, on this code. */
+export function repeatTest(loaded: LoadedTest, recorded: ScheduledTest): ParseResult<PlannedTest> {
+  // Secrets were not recorded. Other values may end up in a command, so they must not be code, unless the user gave the same.
+  const settings = Object.entries(recorded.test.database.settings).filter(([, value]) => value !== HIDDEN);
+  const isKnown = (name: string, value: string): boolean =>
+    PLAIN_VALUE.test(value) || formatValue(loaded.options.set?.[name]) === value;
+  const [unsafe] =
+    settings.find(([name, value]) => loaded.database.takesAnySetting === true && !isKnown(name, value)) ?? [];
+  if (unsafe !== undefined)
+    return refuse(`its setting ${quoteArgument(unsafe)} is not a plain word or number: use the command in its report`);
+  return restoreTest(withOptions(loaded, { set: Object.fromEntries(settings) }), recorded);
+}
+
+/** Why this is not the code of the recorded test; null if it is. */
+export function findMismatch(test: TestSpec, { database, workload, faults, checkers }: LoadedTest): string | null {
+  if (database.name !== test.database.name) return `defines ${database.name}, but the run tests ${test.database.name}`;
+  if (workload?.name !== (test.workload.isBuiltIn ? undefined : test.workload.name))
+    return `has ${workload === undefined ? "no workload" : `the workload ${workload.name}`}, but the run has ${test.workload.name}`;
+  const lacking = [
+    ...(test.nemesis.own ?? []).filter((name) => !faults.some((fault) => fault.name === name)),
+    ...(test.checkers ?? []).filter((name) => !checkers.some((checker) => checker.name === name)),
+  ];
+  return lacking.length === 0 ? null : `does not define ${lacking.join(", ")}`;
+}
+
+/** The recorded test with the code of the suite that the user names. Of the suite that the run names, only the name of the test is used. */
+export async function loadRecordedSuiteTest(
+  recorded: ScheduledTest & Pick<RunConfig, "suite">,
+  file: string,
+): Promise<ParseResult<{ readonly planned: PlannedTest; readonly suite: SuiteTestReference }>> {
+  const suite = await loadSuite(file, 0);
+  const tests = suite.tests.filter(({ planned }) => findMismatch(recorded.test, planned.loaded) === null);
+  const test = tests.find(({ name }) => name === recorded.suite?.test) ?? tests[0];
+  if (test === undefined) return refuse(`${resolve(file)}: no test uses the database ${recorded.test.database.name}`);
+  const planned = repeatTest(test.planned.loaded, recorded);
+  return planned.ok
+    ? { ok: true, value: { planned: planned.value, suite: { file: suite.file, test: test.name } } }
+    : planned;
+}

@@ -1,0 +1,93 @@
+/** Checks that this machine has what a test needs, before anything starts. */
+
+import { existsSync, readFileSync } from "node:fs";
+import { canMount } from "../../nemesis/host/privileges.js";
+import { describeFix } from "../cluster/packages.js";
+import { type Obstacle, HAS_PRIVATE_NETWORK, findObstacle } from "../cluster/private-network.js";
+import type { PreparedPrograms } from "../core/database.js";
+import type { NetworkKind } from "../core/network.js";
+import { hideSecrets } from "../core/secrets.js";
+import type { TestSpec } from "../core/test-spec.js";
+import { UsageError } from "../core/usage-error.js";
+import { readOptions } from "../option.js";
+import { REFERENCE } from "../reference/database.js";
+import { HOST_OPTIONS } from "./options.js";
+import type { PlannedTest } from "./plan.js";
+
+/**
+ * Finds the programs of the database. `say` is called before anything that can take long.
+ * @throws UsageError with what is missing
+ */
+export async function requireResources(
+  { test, database, loaded }: PlannedTest,
+  say: (text: string) => void,
+): Promise<PreparedPrograms | undefined> {
+  if (test.simulated === true) return undefined;
+  const { nodes, concurrency, network } = test;
+  // Without enough file descriptors connections fail, which would look like a fault of the database. The number is an upper
+  // estimate: a hundred for kvtest itself, two connections for each client, and four for each pair of nodes that have links.
+  const needed =
+    100 + 2 * concurrency + 4 * (test.database.messages === "maelstrom" ? nodes.length : nodes.length ** 2);
+  const limit = readFileLimit();
+  const problems = [
+    ...(needed <= limit
+      ? []
+      : [
+          `${concurrency} clients and ${nodes.length} nodes need about ${needed} open files, but the limit is ${limit} (raise it with ulimit -n, or use fewer clients)`,
+        ]),
+    ...(network === "hosts" && readOptions(HOST_OPTIONS, loaded.options, []).hosts?.length !== nodes.length
+      ? [`its nodes run on remote hosts: add --hosts with ${nodes.length} names to kvtest run`]
+      : []),
+  ];
+  if (problems.length > 0) throw new UsageError(CANNOT_RUN, problems);
+  return database.prepare?.((text) => say(hideSecrets(text)));
+}
+
+/** For many tests, so that none starts unless all can. @throws UsageError */
+export async function requireResourcesOfAll(tests: readonly PlannedTest[], say: (text: string) => void): Promise<void> {
+  for (const planned of tests) {
+    await requireResources(planned, say);
+    await chooseNetwork(planned.test, null, say);
+  }
+}
+
+const CANNOT_RUN = "this machine cannot run the test:";
+
+/** The limit of open files of this process. Node raises the soft limit to the hard one when it starts. */
+function readFileLimit(): number {
+  const file = "/proc/self/limits";
+  const limit = existsSync(file) ? /^Max open files\s+(\d+)/m.exec(readFileSync(file, "utf8"))?.[1] : undefined;
+  return limit === undefined ? Number.POSITIVE_INFINITY : Number(limit);
+}
+
+let machineObstacle: Promise<Obstacle | null> | undefined;
+
+/**
+ * The network of a test that runs in this process, or "outside": it must move into a private network first. Warns if it must do
+ * without one. `cannotMove`: why it cannot leave this process.
+ *
+ * @throws UsageError if it requires namespaces in vain
+ */
+export async function chooseNetwork(
+  { network, database }: TestSpec,
+  cannotMove: Obstacle | null,
+  warn: (text: string) => void,
+): Promise<NetworkKind | "outside"> {
+  if (network !== undefined && network !== "namespaces") return network;
+  if (HAS_PRIVATE_NETWORK) return "namespaces";
+  const ofMachine = await (machineObstacle ??= findObstacle());
+  const obstacle = ofMachine ?? cannotMove;
+  if (obstacle === null) return "outside";
+  if (network === undefined) {
+    warn(
+      `no private namespaces (${obstacle.why}), so partitions cut only the links to {peers}; to fix it: ${describeFix(obstacle)}`,
+    );
+    return "links";
+  }
+  // Root can create the namespaces of the nodes from here.
+  if (ofMachine === null && canMount()) return network;
+  throw new UsageError(CANNOT_RUN, [
+    `${database.name === REFERENCE ? "--network namespaces" : database.name} requires a network namespace for each node: ${obstacle.why}`,
+    `to fix it: ${describeFix(obstacle)}`,
+  ]);
+}

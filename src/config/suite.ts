@@ -1,0 +1,242 @@
+/** A suite is a list of tests with shared defaults. All its problems are reported with their lines. */
+
+import { basename, extname, resolve, dirname } from "node:path";
+import * as z from "zod";
+import { parseExpectation } from "../core/expectation.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import type { SuiteTestReference } from "../core/test-spec.js";
+import { UsageError } from "../core/usage-error.js";
+import type { Given } from "../option.js";
+import { REFERENCE } from "../reference/database.js";
+import { type Origin, type LoadedTest, loadDatabase, addParts } from "./load.js";
+import { type Expect, mergeOptions, omit } from "./options.js";
+import { planTest, type PlannedTest } from "./plan.js";
+import { findSuiteFile, SUITE_FILES, readConfigFile, locateIn } from "./read-file.js";
+import { isTest, type Test, type TestParts, splitTest } from "./test.js";
+
+const UNKNOWN_POLICIES = ["fail", "retry", "pass"] as const;
+type UnknownPolicy = (typeof UNKNOWN_POLICIES)[number];
+
+/** Options of a test. A suite in YAML may also spell them as on the command line (time-limit). */
+export type SuiteOptions = Omit<Test, "database" | "expect" | "checkers">;
+
+/** One test of a suite. */
+export interface TestDefinition {
+  readonly name: string;
+  /** Override the options of the suite. */
+  readonly run?: SuiteOptions;
+  /** Claims (linearizable, fresh, converges, ...) and limits ("p99 < 50ms during partition"). Default: what the database promises. */
+  readonly expect?: readonly Expect[] | Expect;
+  /** "invalid": the test passes when a claim is refuted or a limit is missed. Default: valid. */
+  readonly expected?: "valid" | "invalid";
+  /** Replaces the database of the suite. */
+  readonly database?: SuiteDefinition["database"];
+  readonly unknown?: UnknownPolicy;
+  readonly retries?: number;
+}
+
+/** The default export of a `kvtest.config.ts`, or the content of a `kvtest.config.yaml`. */
+export interface SuiteDefinition {
+  /** What `database` of a test takes, or a whole test, whose options those of the suite override. Default: the reference store. */
+  readonly database?: Test<never>["database"] | Test<never>;
+  /** How to treat an unknown verdict. Default: fail. */
+  readonly unknown?: UnknownPolicy;
+  /** How often a test is repeated after an unknown verdict (with `unknown: retry`) or a missed limit. Default: 2. */
+  readonly retries?: number;
+  /** Options of all tests. */
+  readonly run?: SuiteOptions;
+  readonly tests: readonly TestDefinition[];
+}
+
+/**
+ * Returns its argument. It exists for type checking and completion in editors.
+ *
+ * @example
+ * export default defineConfig({ tests: [{ name: "kills", run: { nemesis: "kill" } }] });
+ */
+export const defineConfig = (suite: SuiteDefinition): SuiteDefinition => suite;
+
+export interface SuiteTest {
+  readonly name: string;
+  readonly planned: PlannedTest;
+  /** What it claims, and its limits. */
+  readonly expect: readonly string[];
+  readonly expected: "valid" | "invalid";
+  readonly unknown: UnknownPolicy;
+  readonly retries: number;
+  /** Whether the suite sets the seed. Otherwise each retry uses another one. */
+  readonly isSeeded: boolean;
+  /** Where it is defined; null for a suite in TypeScript or JavaScript. */
+  readonly line: number | null;
+}
+
+export interface Suite {
+  /** As the user named it. */
+  readonly file: string;
+  readonly tests: readonly SuiteTest[];
+}
+
+type Path = readonly PropertyKey[];
+type Report = (path: Path, message: string) => void;
+
+const shared = {
+  database: z.unknown().optional(),
+  unknown: z.enum(UNKNOWN_POLICIES).optional(),
+  retries: z.int().min(0).max(100).optional(),
+  run: z.record(z.string(), z.unknown()).optional(),
+};
+const suiteSchema = z.strictObject({
+  ...shared,
+  tests: z
+    .array(
+      z.strictObject({
+        name: z.string().min(1),
+        ...shared,
+        expect: z.union([z.string(), z.array(z.string())], "expected one expectation or a list of them").optional(),
+        expected: z.enum(["valid", "invalid"]).optional(),
+      }),
+    )
+    .min(1, "expected at least one test"),
+});
+
+/** Distance between the seeds of two tests, so that retries of one test do not reuse seeds of the next. */
+const SEEDS_APART = 1009;
+
+/**
+ * `given`: a file, or a directory to search. Default: the current directory. `seed`: for tests without one. Code in the file is
+ * executed. @throws UsageError with all problems
+ */
+export async function loadSuite(given: string | undefined, seed: number): Promise<Suite> {
+  const { file, tests, problems, report } = await readSuite(given);
+  const planned = tests.flatMap(({ loaded, ...test }, i): SuiteTest | [] => {
+    const plan = loaded && planTest(loaded, (seed + i * SEEDS_APART) % 2 ** 32);
+    for (const problem of plan?.ok === false ? plan.problems : []) report(["tests", i, "run"], problem);
+    if (plan?.ok !== true) return [];
+    return {
+      ...test,
+      planned: plan.value,
+      expect: test.expect ?? plan.value.test.claims,
+      isSeeded: plan.value.loaded.options["seed"] !== undefined,
+    };
+  });
+  if (problems.length > 0) throw new UsageError(`invalid suite ${file}:`, problems);
+  return { file, tests: planned };
+}
+
+/** The code that a test of this or another process was loaded from. @throws UsageError */
+export async function loadOrigin({ database, cwd, test }: Origin): Promise<LoadedTest> {
+  if (test === undefined) {
+    const loaded = await loadDatabase(database, cwd);
+    if (loaded.ok) return loaded.value;
+    throw new UsageError("invalid database:", loaded.problems);
+  }
+  const { file, tests, problems } = await readSuite(String(database));
+  const loaded = tests[test]?.loaded;
+  if (loaded === undefined || loaded === null) throw new UsageError(`invalid suite ${file}:`, problems);
+  return loaded;
+}
+
+async function readSuite(given = ".") {
+  const file = findSuiteFile(given);
+  if (file === null)
+    throw new UsageError("no suite found:", [
+      `${given === "." ? "this folder" : given}: expected a suite file, or a directory with one of ${SUITE_FILES.join(", ")}`,
+    ]);
+  const read = await readConfigFile(file);
+  if ("problems" in read) throw new UsageError(`invalid suite ${file}:`, read.problems);
+  const problems: string[] = [];
+  const report: Report = (path, message) => {
+    const line = read.lineOf(path.filter((part) => typeof part !== "symbol"));
+    const place = path
+      .map((part, i) => (typeof part === "number" ? `[${part}]` : `${i === 0 ? "" : "."}${String(part)}`))
+      .join("");
+    problems.push(`${line === null ? "" : `line ${line}: `}${place === "" ? "" : `${place}: `}${message}`);
+  };
+  // A file that exports one test is a suite too.
+  const parsed = suiteSchema.safeParse(
+    isTest(read.data) ? { tests: [{ name: basename(file, extname(file)), database: read.data }] } : read.data,
+  );
+  for (const { path, message } of parsed.error?.issues ?? []) report(path, message);
+  const cwd = resolve(dirname(file));
+  const load = async (database: unknown, path: readonly (string | number)[]): Promise<LoadedTest | null> => {
+    const loaded = await loadDatabase(database, cwd, locateIn(file, read, path));
+    for (const problem of loaded.ok ? [] : loaded.problems) {
+      // Those of a definition begin with their field.
+      const [, field, message = problem] =
+        typeof database === "object" ? (/^([\w.-]+): (.*)$/s.exec(problem) ?? []) : [];
+      report([...path, ...(field?.split(".") ?? [])], message);
+    }
+    return loaded.ok ? loaded.value : null;
+  };
+  if (!parsed.success) {
+    const { database } = z.object({ database: shared.database }).safeParse(read.data).data ?? {};
+    if (database !== undefined) await load(database, ["database"]);
+    throw new UsageError(`invalid suite ${file}:`, problems);
+  }
+  const suite = parsed.data;
+  const common = {
+    loaded: await load(suite.database ?? REFERENCE, ["database"]),
+    parts: readRun(suite.run, ["run"], report),
+  };
+  const tests = [];
+  for (const [i, test] of suite.tests.entries()) {
+    const { name, expected = "valid", unknown = suite.unknown ?? "fail", retries = suite.retries ?? 2 } = test;
+    const first = suite.tests.findIndex((other) => other.name === name);
+    if (first < i)
+      report(["tests", i, "name"], `duplicate name ${JSON.stringify(name)} (already used by tests[${first}])`);
+    const base = test.database === undefined ? common.loaded : await load(test.database, ["tests", i, "database"]);
+    const own = readRun(test.run, ["tests", i, "run"], report);
+    const expect = readExpectations(test.expect, ["tests", i, "expect"], report);
+    const whole = base && addParts(base, { ...common.parts, options: {} });
+    const loaded = whole && {
+      ...addParts(whole, {
+        ...own,
+        options: { ...mergeOptions(common.parts.options, own.options), ...(expect?.length && { expect }) },
+      }),
+      origin: { database: file, cwd: ".", test: i },
+      scheduleFolder: cwd,
+    };
+    tests.push({ name, loaded, expect, expected, unknown, retries, line: read.lineOf(["tests", i]) });
+  }
+  return { file, tests, problems, report };
+}
+
+/** Names that users expect among the options, and where they belong. */
+const MISPLACED: ReadonlyMap<string, string> = new Map([
+  ["expect", "belongs to the test, next to its name"],
+  ["db", "write database, next to run"],
+  ...["json", "out", "quiet", "verbose", "like"].map(
+    (name) => [name, `not supported in a suite (use kvtest ci --${name})`] as const,
+  ),
+  ...["messages", "fail-fast", "open"].map((name) => [name, "not supported in a suite (use kvtest run)"] as const),
+]);
+
+function readRun(run: Given = {}, path: Path, report: Report): TestParts {
+  for (const [name, place] of MISPLACED) if (name in run) report([...path, name], place);
+  const problems: string[] = [];
+  const parts = splitTest(omit(run, [...MISPLACED.keys()]), problems);
+  for (const problem of problems)
+    report([...path, ...Object.keys(run).filter((name) => problem.startsWith(`${name}:`))], problem);
+  return parts;
+}
+
+function readExpectations(
+  expect: readonly string[] | string | undefined,
+  path: Path,
+  report: Report,
+): readonly string[] | undefined {
+  if (expect === undefined) return undefined;
+  if (expect.length === 0) report(path, "expected at least one claim or limit");
+  const found = [expect].flat().flatMap((written, i) => {
+    const one = parseExpectation(written);
+    if (one.kind !== "problem")
+      return one.kind === "limit" && one.metric === "converges within" ? ["converges", one.text] : one.text;
+    report(typeof expect === "string" ? path : [...path, i], one.problem);
+    return [];
+  });
+  return [...new Set(found)];
+}
+
+/** The beginning of a command that runs one test of a suite, for people to copy. */
+export const formatSuiteCommand = ({ file, test }: SuiteTestReference): string =>
+  `npx kvtest ci ${quoteArgument(file)} --only ${quoteArgument(test)}`;

@@ -1,0 +1,135 @@
+/** A test as a value. */
+
+import * as z from "zod";
+import { toKebabCase } from "../../checker/base/text.js";
+import type { Checker } from "../../checker/judge.js";
+import { FAULT_KINDS } from "../../nemesis/fault.js";
+import type { DrawnKind } from "../../nemesis/schedule/schedule.js";
+import { NODE_NAME, type CustomFault } from "../../nemesis/system.js";
+import type { Database } from "../core/database.js";
+import type { KnownDatabaseName } from "../database/catalogue.js";
+import type { DatabaseDefinition } from "../definition/database.js";
+import type { MaelstromWorkloadName } from "../maelstrom/workloads.js";
+import { findPresetCall } from "../option.js";
+import { workloads } from "../workload/presets.js";
+import type { Workload } from "../workload/workload.js";
+import type { FaultSource } from "./faults.js";
+import { type TestOptions, type GivenOptions, WORKLOAD_PREFIX, normalizeOptions, mergeOptions } from "./options.js";
+
+type Kebab<Name> = Name extends `${infer First}${infer Rest}`
+  ? `${First extends Lowercase<First> ? First : `-${Lowercase<First>}`}${Kebab<Rest>}`
+  : "";
+
+/** Of kvtest, or of Maelstrom for nodes that were written for it. */
+export type WorkloadName = Kebab<keyof typeof workloads> | MaelstromWorkloadName;
+/** A database that kvtest knows, a program that was written for Maelstrom, or a file with a definition or a test. */
+export type DatabaseName =
+  "reference" | KnownDatabaseName | `maelstrom:${string}` | `${string}.${"yaml" | "yml" | "ts" | "mts" | "js" | "mjs"}`;
+
+/** Everything about one test. Pass it to `runTest`, or export it from a file and name that with `--db`. */
+export interface Test<F extends string = string> extends Omit<TestOptions, "workload" | "nemesis" | "faults"> {
+  /** A name, a file, what a preset such as `etcd()` returns, or your own definition. */
+  readonly database:
+    | DatabaseName
+    | DatabaseDefinition<NoInfer<string extends F ? never : F>>
+    | Database
+    | ((settings?: never) => DatabaseDefinition);
+  /** A name, what one of `workloads` returns, or your own. Default: that of the database, usually "register". */
+  readonly workload?: WorkloadName | Workload<F>;
+  /** The kinds of faults that are drawn: names, what one of `faults` returns, and your own. Default: none. */
+  readonly nemesis?: DrawnKind | "all" | "none" | readonly (DrawnKind | FaultSource)[];
+  /** A list like `nemesis`. Or a schedule, such as "at 2s kill leader for 1s", or its file; `nemesis` then brings your own faults. */
+  readonly faults?: string | readonly (DrawnKind | FaultSource)[];
+  /** Must find the history valid, in addition to what is expected. */
+  readonly checkers?: readonly Checker[];
+}
+
+/**
+ * Returns its argument. The compiler then checks names and values, and that the database has a method for each operation of the
+ * workload.
+ *
+ * @example
+ * export default defineTest({ database: "etcd", nemesis: ["partition", "kill"], timeLimit: "20s" });
+ */
+export const defineTest = <F extends string = never>(test: Test<F>): Test<F> => test;
+
+/** A test has a database, a suite has tests, and a definition has neither. */
+export const isTest = (data: unknown): data is Test =>
+  typeof data === "object" && data !== null && "database" in data && !("tests" in data);
+
+const code = z.custom((value) => typeof value === "function", "expected a function");
+const name = z.string().regex(NODE_NAME, "expected letters, digits and . - _");
+const checkers = z.array(z.object({ name: z.string().min(1).max(200), check: code })).optional();
+const ownParts = z.object({
+  workload: z
+    .looseObject({
+      name,
+      operations: z
+        .record(
+          name.refine((f) => !["dump", "close", "connect", "txn"].includes(f), "reserved name"),
+          z.enum(["read", "write"]),
+        )
+        .refine((all) => Object.values(all).includes("write"), "expected at least one write")
+        .optional(),
+      generator: code.optional(),
+      final: code.optional(),
+      checkers,
+    })
+    .refine(
+      ({ operations, generator }) => (operations ?? generator) !== undefined,
+      "expected operations or a generator",
+    )
+    .optional(),
+  nemesis: z.array(
+    z.object({
+      name: name.refine((one) => !FAULT_KINDS.some((kind) => kind === one), "name of a built-in fault"),
+      inject: code,
+    }),
+  ),
+  checkers,
+});
+
+/** What a test has besides its database: its code, and its options as plain data. */
+export interface TestParts {
+  /** Absent: a workload of kvtest or of the database, which the options name. */
+  readonly workload?: Workload;
+  readonly faults: readonly CustomFault[];
+  readonly checkers: readonly Checker[];
+  readonly options: GivenOptions;
+}
+
+/** Validates a test, which may come from JavaScript. What presets returned becomes names and settings. Adds to `problems`. */
+export function splitTest(test: Omit<Test, "database">, problems: string[]): TestParts {
+  const { workload, nemesis, faults: given, checkers: added, ...rest } = test;
+  const script = typeof given === "string" ? given : undefined;
+  const kinds = [nemesis ?? [], typeof given === "string" ? [] : (given ?? [])].flat();
+  const faults = kinds.filter((kind) => typeof kind === "object" && "inject" in kind);
+  const call = findPresetCall(workload);
+  const own = typeof workload === "object" && call === undefined ? workload : undefined;
+  const issues = ownParts.safeParse({ workload: own, nemesis: faults, checkers: added }).error?.issues ?? [];
+  problems.push(...issues.map(({ path, message }) => `${path.join(".")}: ${message}`));
+  const all = issues.length > 0 ? [] : [...(own?.checkers ?? []), ...(added ?? [])];
+  for (const [what, parts] of Object.entries({ checkers: all, nemesis: faults }))
+    if (new Set(parts.map((part) => part.name)).size < parts.length) problems.push(`${what}: two have the same name`);
+  const fromValues = {
+    workload: call?.name ?? (own === undefined ? workload : undefined),
+    faults: script,
+    // With a schedule, `nemesis` only brings the code of its own faults.
+    ...(kinds.length > (script === undefined ? 0 : faults.length) && {
+      nemesis: kinds.map((kind) => (typeof kind === "string" ? kind : kind.name)),
+    }),
+    set: Object.assign(
+      Object.fromEntries(
+        Object.entries(call?.given ?? {}).map(([key, value]) => [WORKLOAD_PREFIX + toKebabCase(key), value]),
+      ),
+      ...kinds.map((kind) => (typeof kind === "object" && "set" in kind ? kind.set : {})),
+    ),
+  };
+  const options = normalizeOptions(rest, (problem) => problems.push(problem));
+  return {
+    workload: own,
+    faults,
+    checkers: all,
+    options: { ...fromValues, ...options, set: mergeOptions({ set: fromValues.set }, { set: options.set }).set },
+  };
+}

@@ -1,0 +1,197 @@
+/** What kvtest needs from a database. The reference store, definitions and Maelstrom nodes all implement this. */
+
+import type { Checker, ClaimName } from "../../checker/judge.js";
+import type { NodeExit } from "../../checker/run/run-record.js";
+import type { CustomFault, Fault, FaultSupport, UndoJournal } from "../../nemesis/index.js";
+import type { Given } from "../option.js";
+import type { TxnMapping } from "../workload/txn.js";
+import type { Workload } from "../workload/workload.js";
+import type { Client, Exchange } from "./client.js";
+import type { DatacenterConfig } from "./datacenters.js";
+import type { Guarantees } from "./guarantees.js";
+import type { NetworkKind } from "./network.js";
+import type { RunObserver } from "./observer.js";
+import type { TestCluster } from "./test-cluster.js";
+import type { DatabaseInfo, ScheduledTest, TestSpec } from "./test-spec.js";
+
+export interface Database {
+  readonly name: string;
+  /** Validates its settings for this placement, and starts nothing. Adds to `problems`; null: they leave nothing to go on with. */
+  configure(settings: Given, placement: Placement, problems: string[]): ConfiguredDatabase | null;
+  /** The clusters that a campaign draws from, given these settings. Absent: only the default one. */
+  listChoices?(settings: Given): readonly Choices[];
+  /** Whether it passes any text in a setting on to its programs. Default: it accepts only the values that it declares. */
+  readonly takesAnySetting?: boolean;
+}
+
+/** Where the nodes run. What is absent, the database chooses. */
+export interface Placement {
+  readonly nodes?: readonly string[];
+  readonly datacenters?: DatacenterConfig;
+  readonly network?: NetworkKind;
+  readonly simulated?: boolean;
+  /** The directory or the container image with its programs. */
+  readonly bin?: string;
+  readonly image?: string;
+  /** Of a cluster that runs already, and the commands that act on its nodes. */
+  readonly endpoints?: readonly string[];
+  readonly nodeCommands?: Given;
+}
+
+export interface ConfiguredDatabase {
+  readonly info: DatabaseInfo;
+  readonly nodes: readonly string[];
+  /** Absent: namespaces where they are possible, otherwise links. */
+  readonly network?: NetworkKind;
+  readonly support: DatabaseSupport;
+  readonly promises: Promised;
+  /** Options of a test that suit it, such as `{ rate: 200 }`. */
+  readonly defaults: Given;
+  /** Its own workloads, instead of kvtest's. */
+  readonly workloads?: { readonly [name: string]: Workload };
+  readonly campaign: Tolerance;
+  /** What its settings rule out, also under these kinds of faults. */
+  guarantees(faults: readonly string[]): Guarantees;
+  /** What only this database has against the test. */
+  findProblems?(test: TestSpec): readonly string[];
+  /** The settings to change if only these of its nodes remain; null: they do not suffice. Absent: none. */
+  restrict?(remaining: readonly string[]): Given | null;
+  /** Finds its programs. `say` is called before anything that can take long. @throws UsageError with what is missing */
+  prepare?(say: (text: string) => void): Promise<PreparedPrograms>;
+  /** The files of its programs, so that results can be tied to them. Absent: they are part of kvtest. */
+  listFiles?(): readonly string[];
+  /** Resolves when all nodes are ready. If that fails, nothing is left running. @throws NodeStartError */
+  start(context: StartContext): Promise<StartedDatabase>;
+  /**
+   * For a database whose clients put `StartContext.keyPrefix` before every key. Called after a valid run. Resolves with a warning if
+   * the keys stay, or null.
+   */
+  removeKeys?(prefix: string): Promise<string | null>;
+}
+
+export interface PreparedPrograms {
+  readonly info: Pick<DatabaseInfo, "version" | "imageId">;
+  /** The environment in which another process of kvtest finds the same programs. */
+  readonly env: { readonly [name: string]: string };
+}
+
+/** What a database can do, as plain data. */
+export interface DatabaseSupport {
+  /** The methods of its client, such as read, write, cas, transact and dump. */
+  readonly operations: readonly string[];
+  /** Why it lacks an operation, if other settings would give it. */
+  readonly lacks?: { readonly [operation: string]: string };
+  /** The workloads that `transact` supports. Absent: all. */
+  readonly transactions?: readonly string[];
+  /** Whether two compare-and-set operations can succeed from the same value. They are then left out by default. */
+  readonly hasWeakCas?: boolean;
+  readonly faults: FaultSupport;
+  /** The node that always leads. Absent: it has no leader, or elects one. */
+  readonly fixedLeader?: string;
+  /** The node that all requests of clients go to at first. Absent: clients use any node. */
+  readonly hub?: string;
+  /** Whether asking for the leader writes a key, so that a run must not do it all the time. */
+  readonly findsLeaderByWrites?: boolean;
+  /** all: clients use every node. some: they use fixed ones. leader: they follow the leader. */
+  readonly clientNodes: "all" | "some" | "leader";
+  /** The longest time for which it delays replication on purpose, ms. */
+  readonly delayMs?: number;
+}
+
+/** What a run claims by default. */
+export interface Promised {
+  /** A consistency model and an isolation level; null: nothing. */
+  readonly registers: string | null;
+  readonly transactions: string | null;
+  /** Workloads such as watch, lock and log, whose checks it need not pass. */
+  readonly except?: readonly string[];
+  /** false: a run with faults claims nothing. */
+  readonly underFaults: boolean;
+  /** The replicas converge only under these kinds of faults. Absent: under all. */
+  readonly convergesUnder?: readonly string[];
+  /** The promises do not hold after these faults. */
+  readonly unpromised?: TestSpec["unpromised"];
+  /** Claimed in every run, together with the check of its workload. Only limits can be expected in addition. */
+  readonly always?: readonly ClaimName[];
+}
+
+/** Faults that a correct database need not survive. A campaign and `--nemesis all` use only those that it names. */
+export const HAZARDS = ["power-failure", "file-damage", "disk-errors", "wipe", "clock", "corrupt"] as const;
+export type Hazard = (typeof HAZARDS)[number];
+
+/** Which faults a cluster must survive, and how quickly it reacts. */
+export interface Tolerance {
+  /** How long the cluster takes to replace a lost node, ms. Faults are drawn both shorter and longer. Default: 2000. */
+  readonly failoverMs?: number;
+  /** The promises hold under these too. "power-failure" loses what was not synced, on any number of nodes. */
+  readonly withFaults?: readonly Hazard[];
+  /** Kinds of faults that the database need not survive, or "kill-all": all nodes are down at once. */
+  readonly withoutFaults?: readonly string[];
+}
+
+/**
+ * The values that a campaign draws from, by the name of an option or a setting in camel case, or `set NAME` for a setting of a
+ * definition. Null: it is left out. A value that is repeated is more frequent.
+ */
+export type Choices = { readonly [name: string]: readonly (string | null)[] };
+
+/** A test with its code: what a run executes. `config.json` has only names, because a run directory never loads code. */
+export interface RunnableTest extends ScheduledTest {
+  readonly database: ConfiguredDatabase;
+  readonly workload: Workload;
+  readonly faults: readonly CustomFault[];
+  readonly checkers: readonly Checker[];
+}
+
+export interface ConnectedHost {
+  readonly name: string;
+  close(): Promise<void>;
+}
+
+export interface StartContext {
+  readonly test: TestSpec;
+  /** The run directory. */
+  readonly dir: string;
+  /** Different for every run, so that runs on a database that outlives them do not see each other's keys. */
+  readonly keyPrefix: string;
+  readonly journal: UndoJournal;
+  /** The faults of the schedule. Only what they need is set up. */
+  readonly faults: readonly Fault[];
+  /** The host of each node, if the network is "hosts". Only `cluster` can use them. */
+  readonly hosts?: readonly ConnectedHost[];
+  readonly recordMessages: boolean;
+  /** For each HTTP request of a client. `operation`: the index of its invocation. */
+  readonly onExchange?: (operation: number | undefined, exchange: Exchange) => void;
+  readonly observer: RunObserver;
+  /** When aborted, `start` skips the checks that remain. */
+  readonly signal?: AbortSignal;
+  /** For callers that run the preflight of a definition themselves. */
+  readonly skipsPreflight?: boolean;
+}
+
+export interface StartedDatabase {
+  readonly cluster: TestCluster;
+  readonly clients: ClusterClients;
+  /** Nodes that have exited since they were ready. They belong into the history. */
+  readonly exits?: readonly NodeExit[];
+}
+
+/** How clients use a cluster. */
+export interface ClusterClients {
+  /** The nodes that client threads are assigned to, in turn. */
+  readonly homes: readonly string[];
+  /** each: every home must serve its clients. leader: only one does at a time. routed: clients find the right node. */
+  readonly serving: "each" | "leader" | "routed";
+  /** `mapping`: maps operations to transactions; null: the client executes them as they are. */
+  readonly open: (home: string, mapping: TxnMapping | null) => Client;
+  /** Like `open`, but the client sends everything to this node. Default: `open` does. */
+  readonly openDirect?: ClusterClients["open"];
+  /** Nodes whose answers to reads mean nothing, unless they are among the homes. Default: none. */
+  readonly unreadable?: readonly string[];
+  /** How the state of a replica is read. keys: by reading every register. none: it cannot be. */
+  readonly state: "dump" | "keys" | "none";
+  /** The number of nodes that hold each key; null: all. */
+  readonly replicas: number | null;
+  /** Closes the connections that belong to no client thread. */
+  readonly close?: () => void;
+}

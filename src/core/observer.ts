@@ -1,0 +1,37 @@
+/** Receives the progress of a run. */
+
+import type { Violation } from "../../checker/linearizability/online.js";
+import type { ScheduleEvent } from "../../nemesis/index.js";
+import type { TestCluster } from "./test-cluster.js";
+
+/** Called while a run is in progress, to show it to the user. */
+export interface RunObserver {
+  phase(name: "start" | "run" | "recover" | "final" | "check" | "done", detail: string): void;
+  fault(event: ScheduleEvent): void;
+  /** The first violation that is detected during the run. */
+  violation(violation: Violation): void;
+  /** An exception that the client library of an external database threw in a callback. Once per node and message. */
+  clientError(node: string, message: string): void;
+  /** Something went wrong that does not change the verdict, such as a report that could not be written. */
+  warning(this: void, text: string): void;
+  /** Something that the user should know before the start, such as where programs come from. */
+  note(this: void, text: string): void;
+  /** The completed operations so far, several times a second. */
+  progress(counts: { readonly ok: number; readonly fail: number; readonly info: number }): void;
+  /** The cluster has started in this process, so that it can be killed at once when kvtest crashes. */
+  cluster(cluster: TestCluster): void;
+}
+
+/** What `given` lacks does nothing. */
+export const completeObserver = (given: Partial<RunObserver> = {}): RunObserver => ({
+  phase: (name, detail) => given.phase?.(name, detail),
+  fault: (event) => given.fault?.(event),
+  violation: (violation) => given.violation?.(violation),
+  clientError: (node, message) => given.clientError?.(node, message),
+  warning: (text) => given.warning?.(text),
+  note: (text) => given.note?.(text),
+  progress: (counts) => given.progress?.(counts),
+  cluster: (cluster) => given.cluster?.(cluster),
+});
+
+export const SILENT_OBSERVER = completeObserver();

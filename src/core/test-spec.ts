@@ -1,0 +1,166 @@
+/** A test as plain data, with every default filled in. `config.json` contains it, and suffices to repeat the run. */
+
+import type { JsonObject } from "../../checker/base/json.js";
+import type { ClaimName } from "../../checker/judge.js";
+import type { CheckableWorkload } from "../../checker/workload/workload.js";
+import type { TimedFault } from "../../nemesis/fault.js";
+import type { FaultParams } from "../../nemesis/schedule/field.js";
+import type { PartitionShape } from "../../nemesis/schedule/grudge.js";
+import type { ScheduleOptions } from "../../nemesis/schedule/schedule-options.js";
+import type { OperationKinds } from "../workload/workload.js";
+import type { DatacenterConfig } from "./datacenters.js";
+import type { NetworkKind } from "./network.js";
+
+export type ParseResult<T> =
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly problems: readonly string[] };
+
+export const NODES_MAX = 50;
+/** Of nodes that are given by name, as for Maelstrom. */
+export const NAMED_NODES_MAX = 200;
+
+export const nameNodes = (count: number): readonly string[] => Array.from({ length: count }, (_, i) => `n${i + 1}`);
+
+export interface TestSpec {
+  readonly seed: number;
+  readonly nodes: readonly string[];
+  /** Absent: all nodes are in one data centre. */
+  readonly datacenters?: DatacenterConfig;
+  /** Absent: namespaces where they are possible, otherwise links. The run records which. */
+  readonly network?: NetworkKind;
+  /** Whether the cluster is simulated on one thread, in virtual time. Absent: it consists of processes. */
+  readonly simulated?: true;
+  readonly database: DatabaseInfo;
+  readonly workload: WorkloadInfo;
+  readonly concurrency: number;
+  readonly timeLimitMs: number;
+  /** The clients stop early when this many operations have succeeded. Absent: at the time limit. */
+  readonly operations?: number;
+  /** Operations per second of all clients together; null: each client sends its next operation after the previous reply. 0: none. */
+  readonly rate: number | null;
+  /** How long a client waits for a reply. */
+  readonly timeoutMs: number;
+  readonly nemesis: NemesisConfig;
+  readonly claims: readonly ClaimName[];
+  /** `converges` is claimed too if a node that serves no clients turns out to answer reads. */
+  readonly convergesIfReadable?: true;
+  /** The claims are the database's promises, and do not hold after these faults. Absent: they do, or the user chose them. */
+  readonly unpromised?: readonly ("damage" | "wipe")[];
+  /** Such as "p99 < 50ms" or "converges within 5s". Absent: none. */
+  readonly limits?: readonly string[];
+  /** Names of the user's checkers. Absent: none. */
+  readonly checkers?: readonly string[];
+}
+
+/** What is recorded about the database of a run, so that reports and checks need not know any database. */
+export interface DatabaseInfo {
+  /** As `--db` names it, or as its definition does. */
+  readonly name: string;
+  /** For people, such as "reference store, raft mode". Absent: the name. */
+  readonly title?: string;
+  /** Whether kvtest contains it, so that the run can be repeated without other files. */
+  readonly isBuiltIn: boolean;
+  /** Null: not known. */
+  readonly version: string | null;
+  /** As for `--set`. Secrets are hidden. */
+  readonly settings: { readonly [name: string]: string };
+  /** The settings in words. */
+  readonly description: readonly string[];
+  /** The container image with its programs, and the image's ID. Absent: they were installed. */
+  readonly image?: string;
+  readonly imageId?: string;
+  /** The cluster was running already. Absent: kvtest started it. */
+  readonly isAttached?: true;
+  /** What the report shows of the logs of the nodes: lines that report a failure, the last lines, or nothing. */
+  readonly logs: "failures" | "end" | "none";
+  /** The format of its messages. Absent: that of the reference store. */
+  readonly messages?: "maelstrom";
+  /** The minimum share of successful operations, 0..1. Absent: any. */
+  readonly availability?: number;
+  /** Whether its client is part of kvtest, and so not suspected of reporting wrong outcomes. */
+  readonly hasOwnClient: boolean;
+  /** Precedes every key of the history in the database. Absent: nothing does. */
+  readonly keyPrefix?: string;
+  /** Settings that permit violations of linearizability. Absent: none are known. */
+  readonly weakSettings?: readonly { readonly option: string; readonly reason: string }[];
+  /** Whether a node answers reads from its own state. Absent: not known. */
+  readonly readsLocally?: boolean;
+  /** Whether a node answers only while it believes that it was elected. Absent: not known. */
+  readonly onlyLeaderAnswers?: boolean;
+}
+
+/** What is recorded about the workload of a run. */
+export interface WorkloadInfo {
+  readonly name: string;
+  /** Whether its name and options suffice to create it again. Otherwise it is code of the user. */
+  readonly isBuiltIn: boolean;
+  readonly options: JsonObject;
+  /** The options in words. */
+  readonly description: readonly string[];
+  /** How kvtest's checkers judge its history, with the required models. Null: only the test's own checkers can. */
+  readonly check: (CheckableWorkload & { readonly consistency?: readonly string[] }) | null;
+  /** Operations that are methods of the client. Absent: it has none of its own. */
+  readonly operations?: OperationKinds;
+}
+
+/** Whether the operations are read, write and cas of single keys. */
+export const isRegister = ({ check }: { readonly check?: CheckableWorkload | null }): boolean =>
+  check?.name === "register" || check?.name === "unique-register";
+
+/** The content of `config.json`. */
+export interface RunConfig extends TestSpec {
+  readonly format: 2;
+  /** Name of the run directory. */
+  readonly id: string;
+  /** The version of kvtest that wrote it. */
+  readonly version: string;
+  /** ISO 8601, UTC. */
+  readonly startedAt: string;
+  /** The command line that repeats this run, for people. No program parses it. */
+  readonly command: string;
+  /** Absent: the run belongs to no suite. */
+  readonly suite?: SuiteTestReference;
+}
+
+export interface SuiteTestReference {
+  /** Path of the suite as the user named it. */
+  readonly file: string;
+  /** Name of the test. */
+  readonly test: string;
+}
+
+export interface NemesisConfig {
+  /** Kinds of faults, and names of the user's own. */
+  readonly faults: readonly string[];
+  /** Names of the faults whose code the test brings. Absent: none. */
+  readonly own?: readonly string[];
+  /** The shapes that `partition` draws from. */
+  readonly partitions: readonly PartitionShape[];
+  /** Mean time between the starts of two faults of the same kind, ms. */
+  readonly intervalMs: number;
+  /** The shortest and the longest fault, ms. Absent: about half of the interval. */
+  readonly lengthMs?: readonly [number, number];
+  /** How faults are distributed over time. Absent: each kind at its own random intervals. */
+  readonly timing?: NonNullable<ScheduleOptions["timing"]>;
+  readonly target?: NonNullable<ScheduleOptions["target"]>;
+  readonly after?: NonNullable<ScheduleOptions["after"]>;
+  /** Restricts partitions between data centres to these two. */
+  readonly between?: readonly string[];
+  /** Severity of the faults, where it differs from the defaults. */
+  readonly params?: FaultParams;
+  /** A pass needs an effect of some kind of fault. Absent: of each kind. */
+  readonly allowIdleKinds?: true;
+  /** The file that the schedule was read from. `faults` then lists the kinds that it contains. */
+  readonly script?: string;
+}
+
+/** The content of `faults.json`. */
+export interface FaultSchedule {
+  readonly format: 1;
+  readonly faults: readonly TimedFault[];
+}
+
+/** Everything that decides what a run does, besides code. */
+export interface ScheduledTest {
+  readonly test: TestSpec;
+  readonly schedule: FaultSchedule;
+}

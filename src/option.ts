@@ -1,0 +1,291 @@
+/**
+ * An option is one zod schema, next to the code that uses it. Its flag, its field in YAML, its type and hover text, its help and its
+ * validation derive from that. Every schema accepts a typed value, and the same as text.
+ */
+
+import * as z from "zod";
+import { invalidValue, toKebabCase } from "../checker/base/text.js";
+
+/** `Help` is part of the type, so that the build can copy it into the declarations as hover text. */
+export interface Option<Help extends string = string, Input = unknown, Value = unknown>
+  extends z.ZodType<Value, Input> {
+  readonly description?: Help;
+}
+
+/** By name in camel case: `timeLimit` is `time-limit` on the command line. */
+export type Options = { readonly [name: string]: Option };
+export type Inputs<Shape extends Options> = { readonly [name in keyof Shape]?: z.input<Shape[name]> };
+export type Values<Shape extends Options> = { readonly [name in keyof Shape]: z.output<Shape[name]> };
+/** Values that have not been validated, by name. */
+export type Given = { readonly [name: string]: unknown };
+
+export interface OptionMeta {
+  /** Stands for the value in help, such as `<n>`. Empty: the flag has no value. */
+  readonly placeholder?: string;
+  /** Repeating the flag extends its value: a "list" has commas, and the values of "pairs" stay apart. */
+  readonly form?: "list" | "pairs";
+  readonly default?: string | number | boolean;
+  /** The section of the short help that shows it. Absent: it is shown on request. */
+  readonly group?: "Test:" | "Faults:" | "Cluster:";
+  /** Another name on the command line. */
+  readonly alias?: string;
+  /** The values that `kvtest campaign` draws from; null: the default. No promise may depend on them. Absent: not drawn. */
+  readonly drawn?: readonly (string | null)[];
+}
+
+export const readMeta = (schema: z.ZodType): OptionMeta => (schema.meta() ?? {}) as OptionMeta; // written by this file
+
+export function option<const Help extends string, Input, Value>(
+  help: Help,
+  schema: z.ZodType<Value, Input>,
+  meta: OptionMeta & Required<Pick<OptionMeta, "default">>,
+): Option<Help, Input, Value>;
+export function option<const Help extends string, Input, Value>(
+  help: Help,
+  schema: z.ZodType<Value, Input>,
+  meta?: OptionMeta,
+): Option<Help, Input, Value | undefined>;
+export function option(help: string, schema: z.ZodType, meta: OptionMeta = {}): Option {
+  const whole = meta.default === undefined ? schema.optional() : schema.prefault(meta.default);
+  return whole.meta({ ...readMeta(schema), ...meta, description: help });
+}
+
+/** Lists have commas, as on the command line. */
+export const formatValue = (value: unknown): string =>
+  typeof value === "object" && value !== null && !Array.isArray(value)
+    ? Object.entries(value)
+        .map((pair) => pair.join(":"))
+        .join(",")
+    : String(value);
+
+/** The option that is written like this, in camel case or kebab case. */
+export const findOption = (shape: Options, written: string): string | undefined =>
+  Object.hasOwn(shape, written)
+    ? written
+    : Object.keys(shape).find((name) => [toKebabCase(name), readMeta(shape[name]!).alias].includes(written));
+
+/**
+ * Validates the values of these options, and ignores other names. An invalid value adds a problem and is replaced by the default, so
+ * that validation can go on. `prefix`: what precedes a name on the command line.
+ */
+export function readOptions<Shape extends Options>(
+  shape: Shape,
+  given: Given,
+  problems: string[],
+  prefix = "--",
+): Values<Shape> {
+  const entries = Object.entries(shape).map(([name, schema]) => {
+    const value = given[name] ?? given[toKebabCase(name)];
+    const parsed = schema.safeParse(value);
+    if (parsed.success) return [name, parsed.data];
+    problems.push(invalidValue(prefix + toKebabCase(name), formatValue(value), parsed.error.issues[0]!.message));
+    return [name, schema.parse(undefined)];
+  });
+  return Object.fromEntries(entries) as Values<Shape>; // each was parsed by its schema
+}
+
+/** For a single flag. Returns undefined if there is no text, or after adding a problem. */
+export const parseValue = <Value>(
+  flag: string,
+  text: unknown,
+  schema: z.ZodType<Value>,
+  problems: string[],
+): Value | undefined => readOptions({ "": schema.optional() }, { "": text }, problems, flag)[""];
+
+/** Like `readOptions`, for `--set`. Other names are problems too. `owner`: such as "the workload bank". */
+export function readSettings<Shape extends Options>(
+  shape: Shape,
+  given: Given,
+  problems: string[],
+  { owner, prefix = "" }: { readonly owner: string; readonly prefix?: string },
+): Values<Shape> {
+  const names = Object.keys(shape).map((name) => prefix + toKebabCase(name));
+  for (const [name, value] of Object.entries(given))
+    if (value !== undefined && findOption(shape, name) === undefined) {
+      const expected = names.length === 0 ? `${owner} has no settings` : `${owner} has ${names.join(", ")}`;
+      problems.push(invalidValue("--set", `${prefix}${name}=${formatValue(value)}`, expected));
+    }
+  return readOptions(shape, given, problems, `--set ${prefix}`);
+}
+
+/** A database, workload or fault that has a name and options. Call it to get the value. @throws RangeError for invalid options */
+export interface Preset<Shape extends Options, T> {
+  (options?: Inputs<Shape>): T;
+  readonly options: Shape;
+  /** The value of options that have been validated. */
+  create(values: Values<Shape>): T;
+}
+
+/** Not enumerable, so that a copy with changes is no longer taken for the preset. */
+const CALL = Symbol.for("kvtest.preset");
+
+/** `name`: under which kvtest knows it; null: it is a user's. */
+export function createPreset<Shape extends Options, T extends object>(
+  name: string | null,
+  options: Shape,
+  create: (values: Values<Shape>) => T,
+): Preset<Shape, T> {
+  const preset = (given: Inputs<Shape> = {}): T => {
+    const problems: string[] = [];
+    const values = readSettings(options, given, problems, { owner: name ?? "it" });
+    if (problems.length > 0) throw new RangeError(problems.join("\n"));
+    return name === null ? create(values) : markPresetCall(create(values), name, given);
+  };
+  return Object.assign(preset, { options, create });
+}
+
+export const markPresetCall = <T extends object>(value: T, name: string, given: Given): T =>
+  Object.defineProperty(value, CALL, { value: { name, given } });
+
+/** The name and the options of the preset that returned this value, which another process can repeat. */
+export const findPresetCall = (value: unknown): { readonly name: string; readonly given: Given } | undefined =>
+  typeof value === "object" && value !== null ? Reflect.get(value, CALL) : undefined;
+
+/** `parse`: from the text of the value; undefined: it is invalid. `Input`: how a program writes it. */
+export const defineType = <Input, Value>(
+  placeholder: string,
+  expected: string | ((text: string) => string),
+  parse: (text: string) => Value | undefined,
+): z.ZodType<Value, Input> =>
+  z
+    .custom<Input>()
+    .transform((input, context) => {
+      const text = formatValue(input).trim();
+      const value = parse(text);
+      if (value !== undefined) return value;
+      context.addIssue(typeof expected === "string" ? `expected ${expected}` : expected(text));
+      return z.NEVER;
+    })
+    .meta({ placeholder });
+
+export interface Bounds {
+  readonly min: number;
+  readonly max: number;
+}
+
+const within = (value: number, { min, max }: Bounds): number | undefined =>
+  value >= min && value <= max ? value : undefined;
+
+export const integer = (bounds: Bounds) =>
+  defineType<number, number>("<n>", `an integer from ${bounds.min} to ${bounds.max}`, (text) =>
+    text !== "" && Number.isInteger(Number(text)) ? within(Number(text), bounds) : undefined,
+  );
+
+export const decimal = (bounds: Bounds) =>
+  defineType<number, number>("<number>", `a number from ${bounds.min} to ${bounds.max}`, (text) =>
+    text === "" ? undefined : within(Number(text), bounds),
+  );
+
+/** "5" or "5 %", as a share of 1. */
+export const PERCENT = defineType<number | `${number}%`, number>("<percent>", "0 to 100 percent", (text) =>
+  text === "" ? undefined : within(Number(text.replace(/(?<=\d) *%$/, "")) / 100, { min: 0, max: 1 }),
+);
+
+const MS_PER_UNIT: { readonly [unit: string]: number } = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
+
+export type Duration = number | `${number}${"ms" | "s" | "m" | "h"}`;
+export type Range<End extends string | number> = End | `${End}..${End}`;
+
+/** NaN for an invalid text. */
+function toMilliseconds(text: string, unit: string): number {
+  const [, amount, given = unit] = /^(\d+(?:\.\d+)?) ?(ms|s|m|h)?$/.exec(text) ?? [];
+  return Number(amount) * MS_PER_UNIT[given]!;
+}
+
+/** "1500ms", "10s", "2m" or "1h", in ms. `unit`: of the bounds, and of a number without a unit. */
+export const duration = ({ min, max }: Bounds, unit: "s" | "ms") =>
+  defineType<Duration, number>(
+    `<${unit}>`,
+    unit === "s" ? `${min} to ${max} seconds, such as 15, 1500ms or 2m` : `${min} to ${max} ms, such as 500 or 2s`,
+    (text) => within(toMilliseconds(text, unit), { min: min * MS_PER_UNIT[unit]!, max: max * MS_PER_UNIT[unit]! }),
+  );
+
+function toRange(low: number, high: number, bounds: Bounds): readonly [number, number] | undefined {
+  return low <= high && within(low, bounds) !== undefined && within(high, bounds) !== undefined
+    ? [low, high]
+    : undefined;
+}
+
+const describeBounds = ({ min, max }: Bounds): string =>
+  max === Number.MAX_VALUE ? `of at least ${min}` : `from ${min} to ${max}`;
+
+/** "5..200" or "200ms..2s", in ms. In "1..2s" both are seconds. A single time means a range of length 0. */
+export const timeRange = (bounds: Bounds) =>
+  defineType<Range<Duration>, readonly [number, number]>(
+    "<min..max>",
+    `LOW..HIGH or a time ${describeBounds(bounds)} ms, such as 5..200 or 200ms..2s`,
+    (text) => {
+      const [low = "", high = low, ...more] = text.split("..");
+      const unit = /(ms|s|m|h)$/.exec(high)?.[1] ?? "ms";
+      return more.length > 0 ? undefined : toRange(toMilliseconds(low, unit), toMilliseconds(high, "ms"), bounds);
+    },
+  );
+
+export const numberRange = (bounds: Bounds) =>
+  defineType<Range<number>, readonly [number, number]>(
+    "<min..max>",
+    `LOW..HIGH or a number ${describeBounds(bounds)}`,
+    (text) => {
+      const [, low, high = low] = /^(\d+(?:\.\d+)?)(?:\.\.(\d+(?:\.\d+)?))?$/.exec(text) ?? [];
+      return toRange(Number(low), Number(high), bounds);
+    },
+  );
+
+/** Words that look like numbers or booleans may be written as such. */
+type Spelt<Word> = Word | (Word extends `${infer Value extends number | boolean}` ? Value : never);
+
+export const choice = <const Word extends string>(among: readonly Word[]) =>
+  defineType<Spelt<Word>, Word>(
+    `<${among.join("|")}>`,
+    `${among.length === 1 ? "" : "one of "}${among.join(", ")}`,
+    (text) => among.find((word) => word === text),
+  );
+
+const TRUTHS: ReadonlyMap<string, boolean> = new Map(
+  Object.entries({ on: true, true: true, off: false, false: false }),
+);
+export const ON_OFF = defineType<boolean, boolean>("<on|off>", "one of on, off", (text) => TRUTHS.get(text));
+/** A flag without a value. */
+export const SWITCH = z.boolean("expected true or false").meta({ placeholder: "" });
+
+/** Also accepts a word such as "off", which becomes null. */
+export const orWord = <const Word extends string, Input, Value>(word: Word, other: z.ZodType<Value, Input>) =>
+  defineType<Input | Word, Value | null>(
+    readMeta(other).placeholder!.replace(">", `|${word}>`),
+    (text) => `${other.safeParse(text).error?.issues[0]?.message}, or "${word}"`,
+    (text) => (text === word ? null : other.safeParse(text).data),
+  );
+
+const splitList = (text: string): string[] => [...new Set(text.split(",").map((part) => part.trim()))];
+
+export const someOf = <const Word extends string>(among: readonly Word[], note = "") =>
+  defineType<Word | readonly Word[], readonly Word[]>(
+    "<names>",
+    (text) => {
+      const unknown = splitList(text).filter((part) => !among.some((word) => word === part));
+      return `unknown: ${unknown.map((part) => JSON.stringify(part)).join(", ")}; expected some of ${among.join(", ")} ${note}`.trim();
+    },
+    (text) => {
+      const words = splitList(text).map((part) => among.find((word) => word === part));
+      return words.every((word) => word !== undefined) ? words : undefined;
+    },
+  ).meta({ placeholder: "<names>", form: "list" });
+
+/** For values whose meaning depends on other options. The code that uses them validates them. */
+export const text = <Input = string>() => defineType<Input, string>("<text>", "a text", (given) => given);
+
+export const list = <Input = string | readonly string[]>() =>
+  defineType<Input, readonly string[]>("", "a list", (given) => given.split(",").map((part) => part.trim())).meta({
+    form: "list",
+  });
+
+/**
+ * A setting of a database with a few values, the first of which is the default.
+ *
+ * @example
+ * const settings = { reads: setting("where reads are answered", ["leader", "any"]) };
+ */
+export const setting = <const Help extends string, const Word extends string>(
+  help: Help,
+  values: readonly [Word, ...Word[]],
+): Option<Help, Spelt<Word>, Word> => option(help, choice(values), { default: values[0] });

@@ -1,0 +1,19 @@
+/** ABD mode: an atomic register over majorities, without a leader. */
+
+import { guaranteeAll } from "../../core/guarantees.js";
+import type { AbdConfig } from "../../replica/protocol/wire.js";
+import { EVERYTHING } from "./claims.js";
+import type { Mode } from "./mode.js";
+
+export const ABD_MODE: Mode<AbdConfig> = {
+  shared: [],
+  settings: {},
+  configure: ({ shared }) => ({ mode: "abd", ...shared }),
+  describe: (_, nodes) => [`abd: an atomic register over majorities of ${nodes}`],
+  claims: [{ name: "abd", claims: EVERYTHING }],
+  listWeakSettings: () => [],
+  guarantees: (_, nodes) => (nodes < 2 ? {} : guaranteeAll("majorities overlap")),
+  campaign: [{}],
+  leadership: () => "none",
+  cas: "none",
+};

@@ -1,0 +1,46 @@
+/** What configurations of a mode promise, as rows of the claims matrix (`src/replica/README.md`). */
+
+/** The columns of the matrix, in order. */
+export const PROPERTIES = ["linearizable", "session", "converges", "survives"] as const;
+export type MatrixProperty = (typeof PROPERTIES)[number];
+
+/** Column titles. */
+export const PROPERTY_LABELS: { readonly [property in MatrixProperty]: string } = {
+  linearizable: "linearizable",
+  session: "session guarantees",
+  converges: "converges",
+  survives: "acknowledged writes survive",
+};
+
+/** Faults during the run, as values of `--nemesis`. */
+export const MATRIX_FAULTS = ["none", "partition", "kill", "pause", "delay"] as const;
+export type MatrixFault = (typeof MATRIX_FAULTS)[number];
+
+/** What one configuration of a mode promises. */
+export interface ModeClaim {
+  readonly name: string;
+  /** Options and settings besides --mode, in camel case. Absent: none. */
+  readonly settings?: { readonly [name: string]: string };
+  /** Options and settings that override those of all rows, if violations of unclaimed properties would otherwise be too rare. */
+  readonly load?: { readonly [flag: string]: string };
+  /** Claimed properties, and the faults under which each is claimed. */
+  readonly claims: { readonly [property in MatrixProperty]?: readonly MatrixFault[] };
+}
+
+export interface MatrixRowSpec extends ModeClaim {
+  readonly settings: { readonly mode: string; readonly [name: string]: string };
+}
+
+/** The faults that lose no message. These configurations never resend messages. */
+export const UNLESS_LOST: readonly MatrixFault[] = ["none", "pause", "delay"];
+
+export const EVERYTHING = {
+  linearizable: MATRIX_FAULTS,
+  session: MATRIX_FAULTS,
+  converges: MATRIX_FAULTS,
+  survives: MATRIX_FAULTS,
+} as const;
+export const EVENTUAL = { converges: MATRIX_FAULTS, survives: MATRIX_FAULTS } as const;
+
+/** One key for all clients, so that a session often reads it from different replicas during a write. */
+export const ONE_KEY = { "workload.keys": "1", replicationDelay: "0..50" } as const;

@@ -1,0 +1,185 @@
+/** Leader mode: one node orders all writes. */
+
+import { majorityOf } from "../../../checker/base/quorum.js";
+import { formatCount } from "../../../checker/base/text.js";
+import type { Guarantees } from "../../core/guarantees.js";
+import { choice, integer, option, readOptions } from "../../option.js";
+import type { Failover, LeaderConfig } from "../../replica/protocol/wire.js";
+import { EVENTUAL, EVERYTHING, ONE_KEY } from "./claims.js";
+import {
+  type Mode,
+  type ModeInput,
+  parseQuorum,
+  parseReplicaQuorum,
+  MODE_OPTIONS,
+  readModeSettings,
+  scaleQuorum,
+  type SettingProblem,
+} from "./mode.js";
+
+/** Slow replication, so that a killed leader loses writes, and enough keys that some of them are not overwritten. */
+const SLOW_REPLICATION = { "workload.keys": "50", replicationDelay: "200..400", timeLimit: "4" } as const;
+
+export const LEADER_SETTINGS = {
+  failover: option(
+    "how the leader changes: by kvtest cluster promote, unsafely, or by elections with terms",
+    choice(["none", "manual", "naive", "fenced"]),
+    { default: "none" },
+  ),
+  compactAfter: option("log entries between compactions (default: 4096)", integer({ min: 1, max: 1e9 })),
+};
+
+export const LEADER_MODE: Mode<LeaderConfig> = {
+  shared: ["writeQuorum", "readQuorum", "readFrom", "isolation"],
+  settings: LEADER_SETTINGS,
+  configure: configureLeader,
+  describe: describeLeader,
+  claims: [
+    { name: "leader, W = majority, reads at the leader", claims: EVERYTHING },
+    { name: "leader, asynchronous, reads at the leader", settings: { writeQuorum: "0" }, claims: EVERYTHING },
+    { name: "leader, asynchronous, reads anywhere", settings: { writeQuorum: "0", readFrom: "any" }, claims: EVENTUAL },
+    {
+      name: "leader, all acknowledge, reads anywhere",
+      settings: { writeQuorum: "all", readFrom: "any" },
+      claims: EVENTUAL,
+    },
+    {
+      name: "leader, W = majority, reads from a quorum",
+      settings: { readFrom: "quorum" },
+      load: ONE_KEY,
+      claims: EVENTUAL,
+    },
+    { name: "leader, fenced failover, W = majority", settings: { failover: "fenced" }, claims: EVERYTHING },
+    {
+      name: "leader, naive failover, asynchronous",
+      settings: { failover: "naive", writeQuorum: "0" },
+      load: SLOW_REPLICATION,
+      claims: {},
+    },
+  ],
+  listWeakSettings,
+  guarantees: listGuarantees,
+  sweep: { nodes: 5, axes: (nodes) => ({ writeQuorum: `0..${nodes - 1}`, readFrom: "leader,any" }) },
+  campaign: [
+    { failover: [null], writeQuorum: [null, "0"], compactAfter: [null, "20", "1"] },
+    { failover: ["fenced"], compactAfter: [null, "20", "1"] },
+  ],
+  tolerance: () => ({ failoverMs: 600 }),
+  cas: "atomic",
+  leadership: ({ leader, failover }) => (failover === undefined ? { always: leader } : "elected"),
+  findTransactionProblem: ({ readFrom }) =>
+    readFrom === "quorum"
+      ? {
+          option: "--read-from quorum",
+          reason: "a single node executes each transaction (expected leader or any)",
+        }
+      : null,
+  supportsPromotion: ({ failover }) => failover !== undefined,
+  hub: ({ leader }) => leader,
+  readsAnywhere: ({ readFrom }) => readFrom !== "leader",
+  readsLocally: true,
+  quorums: ({ writeQuorum, readFrom, readQuorum }) => ({
+    writeQuorum: writeQuorum + 1,
+    readQuorum: readFrom === "quorum" ? readQuorum : 1,
+  }),
+  restrict: ({ writeQuorum, readQuorum, readFrom }, { before, now }) => ({
+    // The setting counts followers only; a majority includes the leader.
+    writeQuorum: scaleQuorum(writeQuorum + 1, before, now) - 1,
+    ...(readFrom === "quorum" && { readQuorum: scaleQuorum(readQuorum, before, now) }),
+  }),
+};
+
+function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderConfig {
+  const followers = nodes - 1;
+  const read = readOptions(MODE_OPTIONS, given, problems);
+  const readFrom = read.readFrom;
+  if (given["readQuorum"] !== undefined && readFrom !== "quorum") {
+    problems.push(`--read-quorum ${String(given["readQuorum"])} requires --read-from quorum, or --mode quorum`);
+  }
+  const setting = readModeSettings(LEADER_SETTINGS, { given, problems });
+  const [failover, compactAfter] = [setting.failover, setting.compactAfter];
+  // The leader is part of the majority: of five nodes, two followers must acknowledge.
+  const majority = majorityOf(nodes) - 1;
+  const writeQuorum = parseQuorum(
+    "--write-quorum",
+    read.writeQuorum,
+    { min: 0, all: followers, majority, unit: "follower acknowledgements" },
+    problems,
+  );
+  if (failover === "manual" || failover === "fenced") {
+    if (writeQuorum < majority)
+      problems.push(
+        `--set failover=${failover} requires --write-quorum ${majority} or more (a new leader must have all acknowledged writes)`,
+      );
+    if (readFrom === "quorum") problems.push(`--set failover=${failover} requires --read-from leader or any`);
+  }
+  return {
+    mode: "leader",
+    leader: "n1",
+    writeQuorum,
+    readFrom,
+    readQuorum: parseReplicaQuorum("--read-quorum", read.readQuorum, nodes, problems),
+    ...shared,
+    ...(read.isolation === undefined ? {} : { isolation: read.isolation }),
+    ...(failover === "none" ? {} : { failover }),
+    ...(compactAfter === undefined ? {} : { compactAfter }),
+  };
+}
+
+const FAILOVER: { readonly [failover in Failover]: string } = {
+  manual: "a leader that is changed by hand",
+  naive: "naive failover: a node without a leader becomes the leader",
+  fenced: "an elected leader, fenced by terms",
+};
+
+function describeLeader(protocol: LeaderConfig, nodes: number): readonly string[] {
+  const followers = nodes - 1;
+  const { writeQuorum, readFrom, readQuorum, isolation } = protocol;
+  return [
+    protocol.failover === undefined ? `leader ${protocol.leader}` : FAILOVER[protocol.failover],
+    writeQuorum === 0
+      ? "a write waits for no follower (asynchronous)"
+      : writeQuorum >= followers
+        ? `a write waits for all ${followers} followers (synchronous)`
+        : `a write waits for ${writeQuorum} of ${followers} followers`,
+    readFrom === "leader"
+      ? "reads from the leader"
+      : readFrom === "any"
+        ? "reads from any replica"
+        : `reads from ${readQuorum} of ${nodes} replicas`,
+    ...(isolation === undefined ? [] : [`isolation ${isolation}`]),
+  ];
+}
+
+function listGuarantees({ writeQuorum, readFrom, readQuorum, failover }: LeaderConfig, nodes: number): Guarantees {
+  const followers = writeQuorum === 0 ? "only the leader" : `${formatCount(writeQuorum, "follower")} and the leader`;
+  const meanings = { writeQuorum: { unit: "followers besides the leader", value: followers } };
+  if (failover === "naive") return { meanings };
+  const overlaps = writeQuorum + 1 + (readFrom === "quorum" ? readQuorum : 1) > nodes;
+  const atLeader = "the leader answers all reads";
+  return {
+    meanings,
+    ...(overlaps && { fresh: "every read asks a node that has the write" }),
+    ...(readFrom === "leader" && { fresh: atLeader, linearizable: atLeader }),
+    ...(writeQuorum > 0 && { durable: `each write is on ${writeQuorum + 1} disks` }),
+  };
+}
+
+function listWeakSettings({ writeQuorum, readFrom, failover, isolation }: LeaderConfig): readonly SettingProblem[] {
+  const found: SettingProblem[] = [];
+  if (readFrom === "any") {
+    const reason = "Followers answer reads from their own state, which can be out of date.";
+    found.push({ option: "--read-from any", reason });
+  }
+  if (writeQuorum === 0 && (readFrom !== "leader" || failover !== undefined)) {
+    found.push({ option: "--write-quorum 0", reason: "The leader confirms writes before any follower has them." });
+  }
+  if (failover === "naive") {
+    found.push({ option: "--set failover=naive", reason: "Two nodes can believe that they are the leader." });
+  }
+  if (isolation !== undefined && isolation !== "serializable") {
+    const reason = "Concurrent transactions are not isolated from each other completely.";
+    found.push({ option: `--isolation ${isolation}`, reason });
+  }
+  return found;
+}

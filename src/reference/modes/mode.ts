@@ -1,0 +1,178 @@
+/** The description of a protocol mode of the reference store. Each mode is one record in its own file. */
+
+import { majorityOf } from "../../../checker/base/quorum.js";
+import { invalidValue } from "../../../checker/base/text.js";
+import type { Choices, Tolerance } from "../../core/database.js";
+import type { DatacenterConfig } from "../../core/datacenters.js";
+import type { Guarantees } from "../../core/guarantees.js";
+import { choice, duration, type Options, orWord, type Given, text, option, readOptions } from "../../option.js";
+import type { NodeName, LeaderConfig, ProtocolConfig } from "../../replica/protocol/wire.js";
+import type { ModeClaim } from "./claims.js";
+
+/** Method syntax, so that the record of one mode is assignable to `Mode`. `modeOf` returns the record that fits. */
+export interface Mode<Config extends ProtocolConfig = ProtocolConfig> {
+  /** Those of `MODE_OPTIONS` that it has. */
+  readonly shared: readonly (keyof typeof MODE_OPTIONS)[];
+  /** Its own settings, for `--set`. */
+  readonly settings: Options;
+  configure(input: ModeInput): Config;
+  /** The settings in words, without the replication delay. */
+  describe(protocol: Config, nodes: number): readonly string[];
+  /** Rows of the claims matrix: configurations, what each promises, and the faults under which it does. */
+  readonly claims: readonly ModeClaim[];
+  /**
+   * The model of registers that a run expects by default; null: none. Absent: linearizable. A setting that weakens the mode
+   * keeps the expectation, so that the run shows what it costs.
+   */
+  expectedModel?(protocol: Config, nodes: number): string | null;
+  /** Whether replicas get the writes that they missed. If not, they need not converge after a lost message. Absent: they do. */
+  repairsReplicas?(protocol: Config): boolean;
+  /** Settings that permit violations of linearizability. */
+  listWeakSettings(protocol: Config, nodes: number): readonly SettingProblem[];
+  /** What these settings rule out. Absent: nothing. */
+  guarantees?(protocol: Config, nodes: number): Guarantees;
+  /** The options with which `kvtest sweep` compares its sensible settings, on so many nodes by default. */
+  readonly sweep?: { readonly nodes: number; axes(nodes: number): { readonly [option: string]: string } };
+  /** The configurations that `kvtest campaign` draws from. None of them weakens what a run expects. */
+  readonly campaign: readonly Choices[];
+  /** Absent: as for any database, and failures are noticed after the quorum timeout. */
+  tolerance?(protocol: Config): Tolerance;
+  leadership(protocol: Config): Leadership;
+  /** Absent: the mode has no transactions. Returns the setting that excludes them, or null. */
+  findTransactionProblem?(protocol: Config): SettingProblem | null;
+  /** Compare-and-set. "weak": two can succeed from the same value. */
+  readonly cas: "atomic" | "weak" | "none";
+  /** Whether nodes can join and leave. Absent: they cannot. */
+  supportsMembershipChange?(protocol: Config, nodes: number): boolean;
+  /** Whether a follower can be promoted. Default: false. */
+  supportsPromotion?(protocol: Config): boolean;
+  /** The node that all requests of clients go to at first. Absent: clients use any node. */
+  hub?(protocol: Config): NodeName;
+  /** Whether clients read from their own node although there is a leader. Absent: they do not. */
+  readsAnywhere?(protocol: Config): boolean;
+  readonly client?: ClientTraits;
+  /** Whether a node answers reads from its own state, without asking others. Absent: it asks others. */
+  readonly readsLocally?: true;
+  /** How many replicas a read and a write wait for, including the asked one. Absent: there is no fixed number. */
+  quorums?(protocol: Config, nodes: number): Quorums;
+  /** The settings to change if only some of the nodes remain; null: they are too few. Absent: none. */
+  restrict?(protocol: Config, nodes: RemainingNodes): Given | null;
+}
+
+const QUORUM = text<number | "majority" | "all">();
+
+/** The settings that several modes share. */
+export const MODE_OPTIONS = {
+  writeQuorum: option("acknowledgements per write", QUORUM, {
+    placeholder: "<n>",
+    default: "majority",
+    group: "Cluster:",
+  }),
+  readQuorum: option("replicas per read", QUORUM, { placeholder: "<n>", default: "majority", group: "Cluster:" }),
+  readFrom: option("leader, any or quorum", choice(["leader", "any", "quorum"]), {
+    placeholder: "<node>",
+    default: "leader",
+    group: "Cluster:",
+  }),
+  isolation: option(
+    "serializable (default), snapshot-isolation, ...",
+    choice(["serializable", "snapshot-isolation", "read-committed", "read-uncommitted"]),
+    { placeholder: "<level>", group: "Cluster:" },
+  ),
+};
+
+/** The interval of a periodic task. */
+export const INTERVAL = orWord("off", duration({ min: 1, max: 600_000 }, "ms"));
+
+type Shared = Pick<LeaderConfig, "replicationDelayMs" | "quorumTimeoutMs">;
+
+export interface ModeInput {
+  /** The settings that were given, by their names in camel case. */
+  readonly given: Given;
+  readonly nodes: number;
+  readonly datacenters: DatacenterConfig | null;
+  readonly shared: Shared;
+  /** For the defaults of timeouts, see `scaleTimeout`. */
+  readonly timeoutFactor: number;
+  readonly problems: string[];
+}
+
+/** A default timeout for longer delays, up to the longest timeout that can be given. */
+export const scaleTimeout = (ms: number, factor: number): number => Math.min(600_000, Math.round(ms * factor));
+
+export const readModeSettings = <Shape extends Options>(
+  shape: Shape,
+  { given, problems }: Pick<ModeInput, "given" | "problems">,
+) => readOptions(shape, given, problems, "--set ");
+
+interface ClientTraits {
+  /** A request that is sent again takes effect once. */
+  readonly sessions?: true;
+  /** A delete leaves a tombstone. In other modes it writes null. */
+  readonly tombstones?: true;
+  /** A client switches to the next node when its own does not answer. */
+  readonly switchesNodes?: true;
+}
+
+export interface SettingProblem {
+  /** As on the command line. */
+  readonly option: string;
+  readonly reason: string;
+}
+
+interface Quorums {
+  readonly readQuorum: number;
+  readonly writeQuorum: number;
+}
+
+export interface RemainingNodes {
+  /** Number of nodes before. */
+  readonly before: number;
+  readonly now: number;
+  /** By their names before. */
+  readonly remaining: readonly string[];
+}
+
+/** Parses `--read-quorum` and `--write-quorum`, where each is at least one of all replicas. */
+export const parseReplicaQuorums = (
+  { readQuorum = "majority", writeQuorum = "majority" }: Given,
+  nodes: number,
+  problems: string[],
+): Quorums => ({
+  readQuorum: parseReplicaQuorum("--read-quorum", String(readQuorum), nodes, problems),
+  writeQuorum: parseReplicaQuorum("--write-quorum", String(writeQuorum), nodes, problems),
+});
+
+/** Parses a quorum of at least one of all replicas. */
+export const parseReplicaQuorum = (flag: string, text: string, nodes: number, problems: string[]): number =>
+  parseQuorum(flag, text, { min: 1, all: nodes, majority: majorityOf(nodes), unit: "replicas" }, problems);
+
+export function parseQuorum(
+  flag: string,
+  text: string,
+  bounds: { readonly min: number; readonly all: number; readonly majority: number; readonly unit: string },
+  problems: string[],
+): number {
+  const { min, all, majority, unit } = bounds;
+  if (text === "majority") return Math.max(min, majority);
+  if (text === "all") return all;
+  const value = Number(text);
+  if (text.trim() === "" || !Number.isInteger(value) || value < min || value > all) {
+    problems.push(invalidValue(flag, text, `expected ${min}..${all} ${unit}, "majority" or "all"`));
+    return min;
+  }
+  return value;
+}
+
+export const scaleQuorums = ({ readQuorum, writeQuorum }: Quorums, before: number, now: number): Quorums => ({
+  readQuorum: scaleQuorum(readQuorum, before, now),
+  writeQuorum: scaleQuorum(writeQuorum, before, now),
+});
+
+/** A majority stays a majority. Any other quorum keeps its size, limited to the number of nodes. */
+export function scaleQuorum(quorum: number, before: number, now: number): number {
+  return quorum === majorityOf(before) ? majorityOf(now) : Math.min(quorum, now);
+}
+
+/** No node leads, the nodes elect a leader, or always the same node leads (in sequencer mode the sequencer). */
+export type Leadership = "none" | "elected" | { readonly always: string };

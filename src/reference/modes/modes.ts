@@ -1,0 +1,25 @@
+/** All protocol modes of the reference store. */
+
+import type { ProtocolConfig } from "../../replica/protocol/wire.js";
+import { ABD_MODE } from "./abd.js";
+import { GOSSIP_MODE } from "./gossip.js";
+import { LEADER_MODE } from "./leader.js";
+import type { Mode } from "./mode.js";
+import { QUORUM_MODE } from "./quorum.js";
+import { RAFT_MODE } from "./raft.js";
+import { SEQUENCER_MODE } from "./sequencer.js";
+
+export type ModeName = ProtocolConfig["mode"];
+
+export const MODES: { readonly [mode in ModeName]: Mode } = {
+  leader: LEADER_MODE,
+  quorum: QUORUM_MODE,
+  gossip: GOSSIP_MODE,
+  sequencer: SEQUENCER_MODE,
+  abd: ABD_MODE,
+  raft: RAFT_MODE,
+};
+
+export const MODE_NAMES = Object.keys(MODES) as [ModeName, ...ModeName[]]; // the keys of a table with every mode
+
+export const modeOf = ({ mode }: ProtocolConfig): Mode => MODES[mode];

@@ -1,0 +1,282 @@
+/** Quorum mode: without a leader, as Dynamo. */
+
+import { formatDuration, toKebabCase, invalidValue } from "../../../checker/base/text.js";
+import type { Guarantees } from "../../core/guarantees.js";
+import { choice, integer, ON_OFF, orWord, option, type Given } from "../../option.js";
+import type { QuorumConfig } from "../../replica/protocol/wire.js";
+import { MATRIX_FAULTS, EVENTUAL, ONE_KEY, UNLESS_LOST } from "./claims.js";
+import {
+  type Mode,
+  type ModeInput,
+  parseReplicaQuorums,
+  type RemainingNodes,
+  scaleQuorums,
+  type SettingProblem,
+  INTERVAL,
+  readModeSettings,
+} from "./mode.js";
+
+/** Replication slower than the coordinator's timeout, so that sloppy quorums are used even without faults. */
+const SLOWER_THAN_TIMEOUT = { "workload.keys": "1", replicationDelay: "0..200" } as const;
+
+/** The quorums of reads and writes, as Cassandra names them. */
+const CONSISTENCY_LEVELS = ["ONE", "LOCAL_QUORUM", "QUORUM", "EACH_QUORUM", "ALL"] as const;
+const LEVELS: { readonly [level in (typeof CONSISTENCY_LEVELS)[number]]: LevelConfig } = {
+  ONE: { quorum: "1" },
+  LOCAL_QUORUM: { quorum: "majority", scope: "local" },
+  QUORUM: { quorum: "majority" },
+  EACH_QUORUM: { quorum: "majority", scope: "each" },
+  ALL: { quorum: "all" },
+};
+interface LevelConfig {
+  readonly quorum: string;
+  readonly scope?: NonNullable<QuorumConfig["quorumScope"]>;
+}
+
+export const QUORUM_SETTINGS = {
+  replicas: option("N, the number of replicas of each key (default: all nodes)", integer({ min: 1, max: 1000 })),
+  virtualNodes: option("positions of each node on the hash ring (default: 16)", integer({ min: 1, max: 1024 })),
+  versioning: option("the last write wins, or siblings are kept", choice(["lww", "vector-clock"]), { default: "lww" }),
+  siblings: option("who resolves siblings of vector clocks", choice(["client", "lww", "merge"]), { default: "client" }),
+  readRepair: option("reads update stale replicas", ON_OFF, { default: "on" }),
+  consistencyLevel: option("quorums of reads and writes in the terms of Cassandra", choice(CONSISTENCY_LEVELS)),
+  sloppyQuorum: option("other nodes can replace unreachable replicas", ON_OFF, { default: "off" }),
+  hintedHandoff: option("interval for delivering writes kept for unreachable replicas", INTERVAL, { default: "off" }),
+  antiEntropy: option("interval for comparing replicas", INTERVAL, { default: "off" }),
+  membership: option("interval of gossip about the members", INTERVAL, { default: "off" }),
+  tombstones: option("off: deletes leave nothing, so deleted values can reappear", ON_OFF, { default: "on" }),
+  tombstoneGc: option("minimum age before tombstones are collected", INTERVAL, { default: "off" }),
+  tombstoneConfirm: option("collect a tombstone only if no replica has an older value", ON_OFF, { default: "on" }),
+  versionsMax: option("maximum entries of a version vector", orWord("all", integer({ min: 1, max: 1_000_000 })), {
+    default: "all",
+  }),
+};
+
+const REPAIRS = { readRepair: [null, "off"], hintedHandoff: [null, "50"], antiEntropy: [null, "100"] };
+/** No drawn fault holds a message for as long. */
+const DELAY_MAX_MS = 5000;
+const DELAYING_FAULTS = ["partition", "pause", "delay", "bandwidth", "packet", "slow-close", "starve", "disk"];
+const CRASHING_FAULTS = ["kill", "crash-loop", "rolling", "damage", "remove"];
+
+export const QUORUM_MODE: Mode<QuorumConfig> = {
+  shared: ["writeQuorum", "readQuorum"],
+  settings: QUORUM_SETTINGS,
+  configure: configureQuorum,
+  describe: describeQuorum,
+  claims: [
+    { name: "quorum, R = W = 2, last write wins", load: ONE_KEY, claims: EVENTUAL },
+    { name: "quorum, R = W = 1, last write wins", settings: { readQuorum: "1", writeQuorum: "1" }, claims: EVENTUAL },
+    {
+      name: "quorum, R = W = 2, no read repair",
+      settings: { readRepair: "off" },
+      load: ONE_KEY,
+      claims: { converges: UNLESS_LOST, survives: MATRIX_FAULTS },
+    },
+    { name: "quorum, R = W = 2, vector clocks", settings: { versioning: "vector-clock" }, claims: EVENTUAL },
+    {
+      name: "quorum, 2 replicas of 3, sloppy, hinted handoff, anti-entropy",
+      settings: { replicas: "2", sloppyQuorum: "on", hintedHandoff: "200", antiEntropy: "200" },
+      load: SLOWER_THAN_TIMEOUT,
+      claims: EVENTUAL,
+    },
+  ],
+  // Quorums that overlap return every acknowledged write, but a write in progress may come and go.
+  expectedModel: (protocol, nodes) =>
+    listWeakSettings(protocol, nodes).some(({ option }) => option !== "--mode quorum") ? "linearizable" : "regular",
+  listWeakSettings,
+  guarantees: listGuarantees,
+  sweep: { nodes: 3, axes: (nodes) => ({ readQuorum: `1..${nodes}`, writeQuorum: `1..${nodes}` }) },
+  campaign: [
+    REPAIRS,
+    { ...REPAIRS, nodes: ["5"], replicas: ["3"] },
+    { ...REPAIRS, versioning: ["vector-clock"] },
+    // Tombstones must outlast the timeout, after which a coordinator still makes a hint of a write.
+    {
+      ...REPAIRS,
+      versioning: ["vector-clock"],
+      quorumTimeout: ["120"],
+      tombstoneGc: ["250", String(DELAY_MAX_MS)],
+      "workload.deleteRate": ["0.3"],
+    },
+  ],
+  repairsReplicas: ({ readRepair, antiEntropyMs, hintedHandoffMs }) =>
+    readRepair || antiEntropyMs !== undefined || hintedHandoffMs !== undefined,
+  tolerance: ({ readRepair, antiEntropyMs, hintedHandoffMs, tombstoneGcMs = DELAY_MAX_MS }) => ({
+    withoutFaults: [
+      // A node that is killed before it has written a hint loses it.
+      ...(readRepair || antiEntropyMs !== undefined || hintedHandoffMs === undefined ? [] : CRASHING_FAULTS),
+      // A write that arrives after the tombstone of its key was collected brings the value back.
+      ...(tombstoneGcMs < DELAY_MAX_MS ? DELAYING_FAULTS : []),
+    ],
+  }),
+  cas: "weak",
+  leadership: () => "none",
+  client: { tombstones: true },
+  supportsMembershipChange: ({ replicas }, nodes) => replicas !== undefined && replicas < nodes,
+  quorums: (protocol) => protocol,
+  restrict: restrictQuorum,
+};
+
+function configureQuorum(input: ModeInput): QuorumConfig {
+  const { given, nodes, datacenters, shared, problems } = input;
+  const setting = readModeSettings(QUORUM_SETTINGS, input);
+  const { quorum, scope } = readLevel(setting.consistencyLevel, input) ?? {};
+  const replicas = setting.replicas;
+  if (replicas !== undefined && replicas > nodes)
+    problems.push(invalidValue("--set replicas", String(replicas), `expected an integer from 1 to ${nodes}`));
+  const optional = {
+    replicas,
+    datacenters: datacenters?.nodes,
+    quorumScope: scope,
+    virtualNodes: setting.virtualNodes,
+    siblings: unless("client", setting.siblings),
+    sloppyQuorum: unless(false, setting.sloppyQuorum),
+    hintedHandoffMs: unless(null, setting.hintedHandoff),
+    antiEntropyMs: unless(null, setting.antiEntropy),
+    membershipMs: unless(null, setting.membership),
+    tombstones: unless(true, setting.tombstones),
+    tombstoneGcMs: unless(null, setting.tombstoneGc),
+    tombstoneConfirm: unless(true, setting.tombstoneConfirm),
+    versionsMax: unless(null, setting.versionsMax),
+  };
+  const quorums = quorum === undefined ? given : { readQuorum: quorum, writeQuorum: quorum };
+  const protocol: QuorumConfig = {
+    mode: "quorum",
+    ...parseReplicaQuorums(quorums, Math.min(replicas ?? nodes, nodes), problems),
+    versioning: setting.versioning,
+    readRepair: setting.readRepair,
+    ...shared,
+    // Only some fields are left out, so the others keep their types.
+    ...(Object.fromEntries(Object.entries(optional).filter(([, value]) => value !== undefined)) as typeof optional),
+  };
+  checkCombinations(protocol, input);
+  return protocol;
+}
+
+/** A configuration has no field for a default value. */
+const unless = <Value, const Usual extends Value>(usual: Usual, value: Value): Exclude<Value, Usual> | undefined =>
+  value === usual ? undefined : (value as Exclude<Value, Usual>); // compared just now
+
+function readLevel(
+  level: keyof typeof LEVELS | undefined,
+  { given, datacenters, problems }: ModeInput,
+): LevelConfig | null {
+  if (level === undefined) return null;
+  for (const [name, value] of Object.entries({
+    "--read-quorum": given["readQuorum"],
+    "--write-quorum": given["writeQuorum"],
+  }))
+    if (value !== undefined)
+      problems.push(`${name} ${String(value)} cannot be combined with --set consistency-level=${level}`);
+  if (LEVELS[level].scope !== undefined && datacenters === null)
+    problems.push(`--set consistency-level=${level} requires --datacenters`);
+  return LEVELS[level];
+}
+
+/** Rejects settings that have no effect in combination with the others. */
+function checkCombinations(protocol: QuorumConfig, { given, nodes, datacenters, problems }: ModeInput): void {
+  const reject = (name: keyof typeof QUORUM_SETTINGS, isInvalid: boolean, problem: string): void => {
+    if (isInvalid && given[name] !== undefined)
+      problems.push(`--set ${toKebabCase(name)}=${String(given[name])} ${problem}`);
+  };
+  const { replicas = nodes, versioning, sloppyQuorum, tombstones, tombstoneGcMs, tombstoneConfirm } = protocol;
+  const partial = `requires --set replicas below ${nodes} (otherwise every node holds every key)`;
+  reject("replicas", datacenters !== null, "cannot be combined with --datacenters (every node holds every key)");
+  reject("virtualNodes", replicas >= nodes, partial);
+  reject("sloppyQuorum", sloppyQuorum === true && replicas >= nodes, partial);
+  for (const name of ["siblings", "versionsMax"] as const)
+    reject(name, versioning === "lww", "requires --set versioning=vector-clock");
+  reject(
+    "tombstoneGc",
+    tombstones === false && tombstoneGcMs !== undefined,
+    "cannot be combined with --set tombstones=off",
+  );
+  reject("tombstoneConfirm", tombstoneConfirm === false && tombstoneGcMs === undefined, "requires --set tombstone-gc");
+}
+
+function describeQuorum(protocol: QuorumConfig, nodes: number): readonly string[] {
+  const { replicas, siblings, hintedHandoffMs, antiEntropyMs, membershipMs, tombstoneGcMs, versionsMax } = protocol;
+  return [
+    `leaderless, N = ${replicas ?? nodes}${replicas === undefined ? "" : ` of ${nodes}`}, ${describeQuorums(protocol)}`,
+    protocol.versioning === "lww" ? "the last write wins" : "vector clocks with siblings",
+    ...(siblings === undefined ? [] : [siblings === "lww" ? "of siblings the latest is read" : "siblings are merged"]),
+    protocol.readRepair ? "read repair on" : "read repair off",
+    ...(protocol.sloppyQuorum === true ? ["sloppy quorum"] : []),
+    ...describeInterval(hintedHandoffMs, "hinted handoff every"),
+    ...describeInterval(antiEntropyMs, "anti-entropy every"),
+    ...describeInterval(membershipMs, "gossip every"),
+    ...(protocol.tombstones === false
+      ? ["no tombstones"]
+      : describeInterval(tombstoneGcMs, "tombstones collected after")),
+    ...(protocol.tombstoneConfirm === false ? ["whatever others hold"] : []),
+    ...(versionsMax === undefined ? [] : [`version vectors of at most ${versionsMax}`]),
+  ];
+}
+
+function describeQuorums({ quorumScope, readQuorum, writeQuorum }: QuorumConfig): string {
+  if (quorumScope === undefined) return `R = ${readQuorum}, W = ${writeQuorum}`;
+  return quorumScope === "local" ? "a majority in the client's data centre" : "a majority in every data centre";
+}
+
+const describeInterval = (ms: number | undefined, name: string): readonly string[] =>
+  ms === undefined ? [] : [`${name} ${formatDuration(ms)}`];
+
+function listWeakSettings(protocol: QuorumConfig, nodes: number): readonly SettingProblem[] {
+  const { readQuorum, writeQuorum, quorumScope, replicas = nodes } = protocol;
+  const found: SettingProblem[] = [];
+  if (quorumScope === "local") {
+    const reason = "A read in one data centre and a write in another use different replicas.";
+    found.push({ option: "--set consistency-level=LOCAL_QUORUM", reason });
+  }
+  if (quorumScope === undefined && readQuorum + writeQuorum <= replicas) {
+    found.push({
+      option: `--read-quorum ${readQuorum} --write-quorum ${writeQuorum}`,
+      reason: `A read and a write can use different replicas, because R + W is not greater than N = ${replicas}.`,
+    });
+  }
+  if (protocol.sloppyQuorum === true) {
+    found.push({ option: "--set sloppy-quorum=on", reason: "Other nodes can replace the replicas of a key." });
+  }
+  if (protocol.tombstones === false) {
+    found.push({ option: "--set tombstones=off", reason: "Deleted values can return." });
+  }
+  if (found.length > 0) return found;
+  const reason = "A failed write can stay on some replicas, so that reads see it, miss it and see it again.";
+  return [{ option: "--mode quorum", reason }];
+}
+
+function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
+  const { readQuorum, writeQuorum, quorumScope, replicas = nodes, sloppyQuorum, tombstoneConfirm } = protocol;
+  const isStrict =
+    tombstoneConfirm !== false && listWeakSettings(protocol, nodes).every(({ option }) => option === "--mode quorum");
+  const unit = `of ${replicas} replicas`;
+  // A write from a node whose clock is behind loses against an older one.
+  const condition = protocol.versioning === "lww" || protocol.siblings === "lww" ? ", if clocks agree" : "";
+  return {
+    meanings: {
+      readQuorum: { unit, value: `reads ask ${readQuorum} ${unit}` },
+      writeQuorum: { unit, value: `writes wait for ${writeQuorum} ${unit}` },
+    },
+    ...(isStrict && { fresh: `${quorumScope === undefined ? "R + W > N" : "majorities overlap"}${condition}` }),
+    // A data centre may have a single node.
+    ...(writeQuorum > 1 &&
+      quorumScope !== "local" &&
+      sloppyQuorum !== true && {
+        durable: `each write is on ${quorumScope === undefined ? writeQuorum : "several"} disks${condition}`,
+      }),
+  };
+}
+
+function restrictQuorum(protocol: QuorumConfig, { before, now }: RemainingNodes): Given | null {
+  const { replicas } = protocol;
+  const [held, holds] = [replicas ?? before, Math.min(replicas ?? before, now)];
+  // Both options need nodes that do not store the key.
+  const needsOthers = protocol.sloppyQuorum === true || protocol.virtualNodes !== undefined;
+  if (needsOthers && holds === now) return null;
+  return {
+    // A level stands for the quorums that it had.
+    consistencyLevel: undefined,
+    ...scaleQuorums(protocol, held, holds),
+    ...(replicas === undefined ? {} : { replicas: holds }),
+  };
+}

@@ -1,0 +1,58 @@
+/** Sequencer mode: one node assigns every write a position in a total order. */
+
+import { guaranteeAll } from "../../core/guarantees.js";
+import { choice, option } from "../../option.js";
+import type { SequencerConfig } from "../../replica/protocol/wire.js";
+import { EVENTUAL, EVERYTHING } from "./claims.js";
+import { type Mode, type ModeInput, parseReplicaQuorums, readModeSettings, scaleQuorums } from "./mode.js";
+
+export const SEQUENCER_SETTINGS = {
+  reads: option("whether reads wait for the order", choice(["linearizable", "eventual"]), { default: "linearizable" }),
+};
+
+export const SEQUENCER_MODE: Mode<SequencerConfig> = {
+  shared: ["writeQuorum", "readQuorum"],
+  settings: SEQUENCER_SETTINGS,
+  configure: configureSequencer,
+  describe: ({ sequencer, writeQuorum, readQuorum, consistency }, nodes) => [
+    `sequencer ${sequencer}`,
+    `a write waits for ${writeQuorum} of ${nodes} replicas`,
+    consistency === "linearizable" ? "reads wait for the order" : `reads from ${readQuorum} of ${nodes} replicas`,
+  ],
+  claims: [
+    { name: "sequencer, linearizable reads", claims: EVERYTHING },
+    { name: "sequencer, eventual reads, R = 1", settings: { reads: "eventual" }, claims: EVENTUAL },
+    { name: "sequencer, eventual reads, R = 2", settings: { reads: "eventual", readQuorum: "2" }, claims: EVENTUAL },
+  ],
+  listWeakSettings: ({ consistency }) =>
+    consistency === "eventual"
+      ? [{ option: "--set reads=eventual", reason: "Reads do not wait for the latest position." }]
+      : [],
+  guarantees: ({ consistency, writeQuorum }) => ({
+    ...(consistency === "linearizable" && guaranteeAll("reads wait for the order")),
+    durable: writeQuorum > 1 ? `each write is on ${writeQuorum} disks` : undefined,
+  }),
+  campaign: [{}, {}, { reads: ["eventual"], readQuorum: ["majority"], expect: ["regular,converges"] }],
+  cas: "atomic",
+  leadership: ({ sequencer }) => ({ always: sequencer }),
+  client: { switchesNodes: true },
+  restrict: (protocol, { before, now }) => {
+    const { readQuorum, writeQuorum } = scaleQuorums(protocol, before, now);
+    return { writeQuorum, ...(protocol.consistency === "eventual" && { readQuorum }) };
+  },
+};
+
+function configureSequencer({ given, nodes, shared, problems }: ModeInput): SequencerConfig {
+  const consistency = readModeSettings(SEQUENCER_SETTINGS, { given, problems }).reads;
+  if (given["readQuorum"] !== undefined && consistency === "linearizable") {
+    problems.push(`--read-quorum ${String(given["readQuorum"])} requires --set reads=eventual in --mode sequencer`);
+  }
+  return {
+    mode: "sequencer",
+    sequencer: "n1",
+    consistency,
+    // All replicas apply the same order, so an eventual read from one of them returns a prefix of it.
+    ...parseReplicaQuorums({ ...given, readQuorum: given["readQuorum"] ?? "1" }, nodes, problems),
+    ...shared,
+  };
+}

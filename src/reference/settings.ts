@@ -1,0 +1,172 @@
+/** The settings of the reference store, and the protocol that they configure. */
+
+import { toKebabCase, invalidValue } from "../../checker/base/text.js";
+import type { Placement } from "../core/database.js";
+import type { DatacenterConfig } from "../core/datacenters.js";
+import { nameNodes } from "../core/test-spec.js";
+import {
+  option,
+  choice,
+  timeRange,
+  text,
+  duration,
+  ON_OFF,
+  type Inputs,
+  type Options,
+  type Option,
+  findOption,
+  type Given,
+  formatValue,
+  readOptions,
+} from "../option.js";
+import { findPlantedBug, type BugName } from "../replica/protocol/planted-bugs.js";
+import type { ProtocolConfig } from "../replica/protocol/wire.js";
+import type { GOSSIP_SETTINGS } from "./modes/gossip.js";
+import type { LEADER_SETTINGS } from "./modes/leader.js";
+import { MODE_OPTIONS, scaleTimeout, readModeSettings } from "./modes/mode.js";
+import { MODE_NAMES, type ModeName, MODES } from "./modes/modes.js";
+import type { QUORUM_SETTINGS } from "./modes/quorum.js";
+import type { RAFT_SETTINGS } from "./modes/raft.js";
+import type { SEQUENCER_SETTINGS } from "./modes/sequencer.js";
+
+/** The settings of the reference store that also have flags of their own. */
+export const REFERENCE_OPTIONS = {
+  mode: option("leader, quorum, raft, ...", choice(MODE_NAMES), {
+    placeholder: "<mode>",
+    default: "leader",
+    group: "Cluster:",
+  }),
+  ...MODE_OPTIONS,
+  replicationDelay: option(
+    "delay every replication message by a random time in ms (default: none)",
+    timeRange({ min: 0, max: 60_000 }),
+  ),
+  bug: option("run all nodes with a planted bug; kvtest run --bug lists them", text<BugName>(), {
+    placeholder: "[name]",
+  }),
+};
+
+/** The settings of all modes. */
+export const SHARED_SETTINGS = {
+  quorumTimeout: option(
+    "how long a node waits for its quorum; the default grows with delays above 200 ms",
+    duration({ min: 1, max: 600_000 }, "ms"),
+    { default: 500 },
+  ),
+  fsync: option("off: acknowledge writes before they are on disk", ON_OFF, { default: true }),
+};
+
+/** What `reference(...)` and `--set` take. Each mode has settings of its own. */
+export type ReferenceSettings = Omit<Inputs<typeof REFERENCE_OPTIONS & typeof SHARED_SETTINGS>, "mode"> &
+  (
+    | ({ readonly mode?: "leader" } & Inputs<typeof LEADER_SETTINGS>)
+    | ({ readonly mode: "quorum" } & Inputs<typeof QUORUM_SETTINGS>)
+    | ({ readonly mode: "gossip" } & Inputs<typeof GOSSIP_SETTINGS>)
+    | ({ readonly mode: "sequencer" } & Inputs<typeof SEQUENCER_SETTINGS>)
+    | ({ readonly mode: "raft" } & Inputs<typeof RAFT_SETTINGS>)
+    | { readonly mode: "abd" }
+  );
+
+/** The settings of all modes, for their names. */
+const ALL: Options = Object.assign(
+  {},
+  SHARED_SETTINGS,
+  ...MODE_NAMES.map((mode) => MODES[mode].settings),
+  REFERENCE_OPTIONS,
+);
+
+export const findStoreSetting = (written: string): Option | undefined => ALL[findOption(ALL, written) ?? ""];
+
+/** A setting as on the command line: `--mode raft`, `--set fsync=off`. */
+export const formatStoreSetting = (name: string, value: unknown): string =>
+  name in REFERENCE_OPTIONS ? `--${toKebabCase(name)} ${String(value)}` : `--set ${toKebabCase(name)}=${String(value)}`;
+
+/** The modes that have a setting; none if it does not depend on the mode. */
+export const findModes = (name: string): readonly ModeName[] =>
+  MODE_NAMES.filter((mode) => [...MODES[mode].shared, ...Object.keys(MODES[mode].settings)].includes(name));
+
+export interface StoreConfig {
+  readonly nodes: readonly string[];
+  readonly datacenters?: DatacenterConfig;
+  readonly protocol: ProtocolConfig;
+  /** Whether it syncs every acknowledged write. */
+  readonly fsync: boolean;
+  /** Name of the planted bug that all nodes have. */
+  readonly bug?: string;
+  /** The settings that were given, by their names in camel case. */
+  readonly given: Given;
+}
+
+export const DEFAULT_STORE_NODES = 5;
+
+/** Adds to `problems`, and returns a usable configuration anyway. */
+export function configureStore(
+  settings: Given,
+  { nodes = nameNodes(DEFAULT_STORE_NODES), datacenters }: Pick<Placement, "nodes" | "datacenters">,
+  problems: string[],
+): StoreConfig {
+  const entries = Object.entries(settings).flatMap(([written, value]) => {
+    const name = findOption(ALL, written);
+    if (name !== undefined) return value === undefined ? [] : [[name, value] as const];
+    const known = Object.keys(ALL)
+      .filter((one) => !(one in REFERENCE_OPTIONS))
+      .map(toKebabCase)
+      .join(", ");
+    problems.push(
+      invalidValue(
+        "--set",
+        `${written}=${formatValue(value)}`,
+        `the reference store has ${known}, other databases need --db`,
+      ),
+    );
+    return [];
+  });
+  const given: Given = Object.fromEntries(entries);
+  if (nodes.join() !== nameNodes(nodes.length).join())
+    problems.push(invalidValue("--nodes", nodes.join(), "expected a number: the reference store names its nodes"));
+  const { mode: modeOption, replicationDelay: delayOption, bug: bugOption } = REFERENCE_OPTIONS;
+  const { mode, replicationDelay, bug } = readOptions(
+    { mode: modeOption, replicationDelay: delayOption, bug: bugOption },
+    given,
+    problems,
+  );
+  for (const [name, value] of entries) {
+    const modes = findModes(name);
+    if (modes.length === 0 || modes.includes(mode)) continue;
+    const modeNames = modes.length === 1 ? modes[0] : `${modes.slice(0, -1).join(", ")} or ${modes.at(-1)}`;
+    problems.push(`${formatStoreSetting(name, value)} requires --mode ${modeNames}`);
+  }
+  const { quorumTimeout, fsync } = readModeSettings(SHARED_SETTINGS, { given, problems });
+  const replicationDelayMs = replicationDelay ?? null;
+  const timeoutFactor = chooseTimeoutFactor(replicationDelayMs, datacenters);
+  const quorumTimeoutMs =
+    given["quorumTimeout"] === undefined ? scaleTimeout(quorumTimeout, timeoutFactor) : quorumTimeout;
+  const shared = { replicationDelayMs, quorumTimeoutMs };
+  const protocol = MODES[mode].configure({
+    given,
+    nodes: nodes.length,
+    datacenters: datacenters ?? null,
+    shared,
+    timeoutFactor,
+    problems,
+  });
+  const planted = bug === undefined ? undefined : findPlantedBug(bug);
+  if (planted === null)
+    problems.push(invalidValue("--bug", bug ?? "", "expected a name from the list of kvtest run --bug"));
+  else if (planted !== undefined && planted.mode !== mode)
+    problems.push(`--bug ${bug} requires --mode ${planted.mode}`);
+  return { nodes, ...(datacenters && { datacenters }), protocol, fsync, ...(bug !== undefined && { bug }), given };
+}
+
+/** The default timeouts suffice for delays up to this, ms. */
+const DELAY_COVERED_MS = 200;
+
+/** By how much default timeouts grow, so that configured delays alone cause no timeout. */
+export function chooseTimeoutFactor(
+  replicationDelayMs: ProtocolConfig["replicationDelayMs"],
+  datacenters: DatacenterConfig | undefined,
+): number {
+  const roundTripMs = Math.max(0, ...(datacenters?.roundTrips ?? []).map(({ ms }) => ms));
+  const delayMs = (replicationDelayMs?.[1] ?? 0) + roundTripMs * (1 + (datacenters?.jitter ?? 0));
+  return Math.max(1, delayMs / DELAY_COVERED_MS);
+}

@@ -1,0 +1,179 @@
+/**
+ * Validates `config.json`. Run directories are shared and edited, so every field is checked: names of nodes become names of
+ * folders, and numbers have the limits of the flags that set them.
+ */
+
+import * as z from "zod";
+import { errorMessage } from "../../checker/base/text.js";
+import { parseConsistencyName } from "../../checker/consistency/models.js";
+import { levelProblems } from "../../checker/isolation/levels.js";
+import { CLAIM_NAMES } from "../../checker/judge.js";
+import { DELIVERIES } from "../../checker/workload/total-queue.js";
+import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
+import { FAULT_PARAMS } from "../../nemesis/fault.js";
+import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
+import { TIMINGS, TRIGGERS, TARGETS } from "../../nemesis/schedule/schedule-options.js";
+import { CLIENTS, NODE_NAME } from "../../nemesis/system.js";
+import { parseExpectation } from "../core/expectation.js";
+import { NETWORKS } from "../core/network.js";
+import { type RunConfig, type ParseResult, NAMED_NODES_MAX } from "../core/test-spec.js";
+
+const DAY_MS = 86_400_000;
+
+const nodeName = z
+  .string()
+  .regex(NODE_NAME, "not a node name")
+  .refine((name) => name !== CLIENTS, "reserved name");
+/** A single word that is also a safe file name. */
+const fileName = z
+  .string()
+  .max(255)
+  .regex(/^[\w+][\w.+-]*$/, "expected letters, digits and . + - _");
+const text = z.string().max(10_000);
+/** A command of kvtest with quoted arguments, so that a copied line cannot start another program. */
+const command = z
+  .string()
+  .max(100_000)
+  .regex(/^(?:npx )?kvtest(?: (?:[\w./:,=@+-]|'[^']*'|\\')+)*$/, "expected a command line of kvtest");
+
+const words = z.array(text).readonly();
+const datacenterNodes = z.record(text, z.array(nodeName).min(1).readonly());
+
+const database = z.strictObject({
+  name: text,
+  title: text.exactOptional(),
+  isBuiltIn: z.boolean(),
+  version: text.nullable(),
+  settings: z.record(z.string().max(100), z.string().max(1000)),
+  description: words,
+  image: z.string().max(500).exactOptional(),
+  imageId: z.string().max(100).exactOptional(),
+  isAttached: z.literal(true).exactOptional(),
+  logs: z.enum(["failures", "end", "none"]),
+  messages: z.literal("maelstrom").exactOptional(),
+  availability: z.number().min(0).max(1).exactOptional(),
+  hasOwnClient: z.boolean(),
+  keyPrefix: z.string().exactOptional(),
+  weakSettings: z
+    .array(z.strictObject({ option: text, reason: text }))
+    .readonly()
+    .exactOptional(),
+  readsLocally: z.boolean().exactOptional(),
+  onlyLeaderAnswers: z.boolean().exactOptional(),
+});
+
+const isModel = (name: string): boolean => parseConsistencyName(name).kind !== "problem";
+const levels = z.array(text.refine((name) => levelProblems([name]).length === 0, "unknown isolation level"));
+const check = z.union([
+  z.strictObject({
+    name: z.enum(["register", "unique-register"]),
+    consistency: z.array(text.refine(isModel, "unknown consistency model")).exactOptional(),
+  }),
+  z.strictObject({ name: z.enum(["list-append", "rw-register"]), consistency: levels }),
+  z.strictObject({
+    name: z.literal("bank"),
+    accounts: z.array(text).max(1000),
+    total: z.number(),
+    negative: z.boolean(),
+  }),
+  z.strictObject({ name: z.literal("total-queue"), delivery: z.enum(DELIVERIES).exactOptional() }),
+  z.strictObject({ name: z.enum(WORKLOAD_CHECKERS.filter((name) => name !== "isolation" && name !== "bank")) }),
+]);
+
+const workload = z.strictObject({
+  name: nodeName,
+  isBuiltIn: z.boolean(),
+  // The workload validates them when the test is repeated.
+  options: z.record(text, z.union([z.number(), z.boolean(), text, z.record(text, z.number())])),
+  description: words,
+  check: check.nullable(),
+  operations: z.record(nodeName, z.enum(["read", "write"])).exactOptional(),
+});
+
+const range = z.tuple([z.number(), z.number()]).readonly();
+
+const faultParams = z.strictObject(
+  Object.fromEntries(
+    [...FAULT_PARAMS].map(([name, { among }]) => [
+      name,
+      (among === undefined ? range : z.array(z.enum(among)).min(1).readonly()).exactOptional(),
+    ]),
+  ),
+);
+
+const runConfig = z.strictObject({
+  format: z.literal(2),
+  id: fileName,
+  version: text,
+  startedAt: text,
+  seed: z
+    .int()
+    .min(0)
+    .max(2 ** 32 - 1),
+  nodes: z
+    .array(nodeName)
+    .min(1)
+    .max(NAMED_NODES_MAX)
+    .refine((names) => new Set(names).size === names.length, "duplicate name")
+    .readonly(),
+  datacenters: z
+    .strictObject({
+      nodes: datacenterNodes,
+      roundTrips: z
+        .array(z.strictObject({ between: z.tuple([text, text]).readonly(), ms: z.number().min(0).max(60_000) }))
+        .readonly(),
+      jitter: z.number().min(0).max(1),
+    })
+    .exactOptional(),
+  database,
+  simulated: z.literal(true).exactOptional(),
+  network: z.enum(NETWORKS).exactOptional(),
+  workload,
+  concurrency: z.int().min(1).max(10_000),
+  timeLimitMs: z.number().positive().max(DAY_MS),
+  operations: z.int().positive().exactOptional(),
+  rate: z.number().nonnegative().max(1e6).nullable(),
+  timeoutMs: z.number().positive().max(600_000),
+  nemesis: z.strictObject({
+    faults: z.array(nodeName).readonly(),
+    own: z.array(nodeName).readonly().exactOptional(),
+    partitions: z.array(z.enum(PARTITION_SHAPES)).readonly(),
+    intervalMs: z.number().positive().max(DAY_MS),
+    allowIdleKinds: z.literal(true).exactOptional(),
+    lengthMs: z
+      .tuple([z.number().min(1), z.number().min(1)])
+      .readonly()
+      .exactOptional(),
+    timing: z.enum(TIMINGS).exactOptional(),
+    target: z.enum(TARGETS).exactOptional(),
+    between: z.tuple([text, text]).readonly().exactOptional(),
+    after: z.enum(TRIGGERS).exactOptional(),
+    params: faultParams.exactOptional(),
+    script: text.exactOptional(),
+  }),
+  claims: z.array(z.enum(CLAIM_NAMES)).readonly(),
+  convergesIfReadable: z.literal(true).exactOptional(),
+  unpromised: z.array(z.enum(["damage", "wipe"])).exactOptional(),
+  limits: z
+    .array(text.refine((one) => parseExpectation(one).kind === "limit", "not a limit"))
+    .readonly()
+    .exactOptional(),
+  checkers: z.array(text).readonly().exactOptional(),
+  command,
+  suite: z.strictObject({ file: text, test: text }).exactOptional(),
+});
+
+export function parseConfigFile(text: string): ParseResult<RunConfig> {
+  let json: unknown;
+  try {
+    json = JSON.parse(text);
+  } catch (error) {
+    return { ok: false, problems: [`invalid JSON: ${errorMessage(error)}`] };
+  }
+  const parsed = runConfig.safeParse(json);
+  if (parsed.success) return { ok: true, value: parsed.data };
+  return {
+    ok: false,
+    problems: parsed.error.issues.map(({ path, message }) => `${path.join(".") || "(top)"}: ${message}`),
+  };
+}

@@ -1,0 +1,26 @@
+/** Plans tests of the reference store from options as a suite writes them. */
+
+import { type GivenOptions, normalizeOptions } from "../../src/config/options.js";
+import { type PlannedTest, planTest } from "../../src/config/plan.js";
+import type { ParseResult } from "../../src/core/test-spec.js";
+import { REFERENCE, reference } from "../../src/reference/database.js";
+
+function plan(given: object, seed: number): ParseResult<PlannedTest> {
+  const problems: string[] = [];
+  const options: GivenOptions = normalizeOptions(given, (problem) => problems.push(problem));
+  if (problems.length > 0) return { ok: false, problems };
+  const origin = { database: REFERENCE, cwd: "." };
+  return planTest({ database: reference(), faults: [], checkers: [], options, origin }, seed);
+}
+
+/** `seed`: unless the options have one. */
+export function planReference(options: object = {}, seed = 1): PlannedTest {
+  const planned = plan(options, seed);
+  if (planned.ok) return planned.value;
+  throw new Error(planned.problems.join("; "));
+}
+
+export function listProblems(options: object): readonly string[] {
+  const planned = plan(options, 1);
+  return planned.ok ? [] : planned.problems;
+}

@@ -1,0 +1,39 @@
+/** Simulates a run in memory, without a run directory or report. */
+
+import type { HistoryEvent } from "../../checker/history/event.js";
+import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
+import type { RunnableTest } from "../../src/core/database.js";
+import { SILENT_OBSERVER } from "../../src/core/observer.js";
+import type { TestSpec } from "../../src/core/test-spec.js";
+import { describeClients } from "../../src/reference/database.js";
+import { configureStore, type StoreConfig } from "../../src/reference/settings.js";
+import { SimulatedCluster, type SimulatedClusterOptions } from "../../src/reference/simulated-cluster.js";
+import { HistoryWriter } from "../../src/run/history-writer.js";
+import { runPhases } from "../../src/run/phases.js";
+
+export interface SimulationSettings extends Pick<SimulatedClusterOptions, "network"> {
+  /** Called before the clients start, for faults that are not in the schedule. */
+  readonly prepare?: (cluster: SimulatedCluster, history: HistoryWriter) => void;
+  /** Default: what the settings of the test configure. */
+  readonly store?: Pick<StoreConfig, "nodes" | "protocol" | "datacenters" | "bug">;
+}
+
+/** The configuration of the reference store in this test. */
+export const storeOf = (test: TestSpec): StoreConfig => configureStore(test.database.settings, test, []);
+
+/** The history of a simulated run, unchecked. */
+export async function simulateEvents(
+  runnable: RunnableTest,
+  { network, prepare, store = storeOf(runnable.test) }: SimulationSettings = {},
+): Promise<readonly HistoryEvent[]> {
+  const { seed, timeoutMs } = runnable.test;
+  const cluster = new SimulatedCluster({ ...store, seed, network });
+  const events: HistoryEvent[] = [];
+  const history = new HistoryWriter(null, { listener: (event) => events.push(event), time: cluster.time });
+  const { signal } = new AbortController();
+  const control = { journal: NO_UNDO_JOURNAL, signal, endMainPhase: signal, observer: SILENT_OBSERVER };
+  const clients = describeClients({ ...store, timeoutMs }, cluster);
+  prepare?.(cluster, history);
+  await cluster.drive(runPhases({ ...runnable, cluster, clients, history, ...control }));
+  return events;
+}

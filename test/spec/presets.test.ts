@@ -1,0 +1,71 @@
+/** A test as a value: presets are their names with settings, and can be extended. */
+
+import { expect, test } from "vitest";
+import { FAULT_PARAMS } from "../../nemesis/fault.js";
+import { FAULT_SETTINGS } from "../../src/config/faults.js";
+import { loadTest } from "../../src/config/load.js";
+import { requirePlan } from "../../src/config/plan.js";
+import { defineTest, etcd, faults, runTest, type Test, workloads } from "../../src/index.js";
+
+async function plan(given: Test) {
+  const loaded = await loadTest(given, ".");
+  if (!loaded.ok) throw new Error(loaded.problems.join("; "));
+  const { test: spec, schedule } = requirePlan(loaded.value, 1);
+  return { spec, schedule, origin: loaded.value.origin };
+}
+
+test("every parameter of a fault is a setting with the same words", () => {
+  expect(Object.keys(FAULT_SETTINGS).toSorted()).toEqual(
+    [...FAULT_PARAMS.keys(), "partition.shapes", "partition.between"].toSorted(),
+  );
+  for (const [name, { among }] of FAULT_PARAMS) {
+    if (among === undefined) continue;
+    const { message = "" } = FAULT_SETTINGS[name]!.safeParse("?").error?.issues[0] ?? {};
+    expect(message.split("some of ")[1]?.split(", ").toSorted(), name).toEqual(among.toSorted());
+  }
+});
+
+test.each<[string, Test, Test]>([
+  ["a database", { database: etcd({ reads: "serializable" }) }, { database: "etcd", set: { reads: "serializable" } }],
+  [
+    "a workload",
+    { database: "reference", workload: workloads.bank({ accounts: 3 }) },
+    { database: "reference", workload: "bank", set: { "workload.accounts": 3 } },
+  ],
+  ["a fault", { database: "etcd", faults: [faults.partition()] }, { database: "etcd", nemesis: "partition" }],
+  [
+    "a fault with settings",
+    { database: "etcd", faults: [faults.partition({ shapes: ["one"] })] },
+    { database: "etcd", nemesis: "partition", set: { "partition.shapes": "one" } },
+  ],
+])("the preset of %s plans the same test as its name", async (_, preset, named) => {
+  expect(await plan(preset)).toEqual(await plan(named));
+});
+
+test("a test extends a workload of kvtest with a checker", async () => {
+  const check = () => ({ status: "invalid", because: "never satisfied" }) as const;
+  const workload = { ...workloads.bank({ accounts: 3 }), checkers: [{ name: "mine", check }] };
+  const { verdict } = await runTest(
+    { database: "reference", simulate: true, timeLimit: 1, seed: 1, workload },
+    { out: null },
+  );
+  expect(verdict.status).toBe("invalid");
+  expect(Object.fromEntries(verdict.verdicts.map(({ checker, status }) => [checker, status]))).toMatchObject({
+    bank: "valid",
+    mine: "invalid",
+  });
+});
+
+test("the compiler finds misspelt names, and so does planning", async () => {
+  for (const misspelt of [
+    // @ts-expect-error
+    defineTest({ database: "etdc" }),
+    // @ts-expect-error
+    defineTest({ database: "etcd", nemesis: ["partiton"] }),
+    // @ts-expect-error
+    defineTest({ database: "etcd", workload: "regster" }),
+    // @ts-expect-error
+    defineTest({ database: "etcd", expect: "linearisable" }),
+  ])
+    await expect(plan(misspelt)).rejects.toThrow(/etdc|partiton|regster|linearisable/);
+});
