@@ -60,7 +60,7 @@ export const FAULT_KINDS = Object.keys(DEFINITIONS) as [FaultKind, ...FaultKind[
 
 export const definitionOf = (kind: FaultKind): FaultDefinition => DEFINITIONS[kind];
 
-/** The parameters of `--fault-param`, and the kinds that have them. */
+/** The parameters of faults for `--set`, and the kinds that have them. */
 export const FAULT_PARAMS: ReadonlyMap<string, ParamSpec & { readonly kinds: readonly FaultKind[] }> = new Map(
   FAULT_KINDS.flatMap((kind) => Object.entries(listParams(DEFINITIONS[kind].fields))).map(([name, spec]) => [
     name,

@@ -1,6 +1,6 @@
 /**
  * Describes the fields of faults. One description serves saved schedules (JSON), scripts (`latency=50ms`), the flag
- * `--fault-param` and the values of drawn faults. Pure.
+ * `--set` and the values of drawn faults. Pure.
  */
 
 import { interpolate, interpolateScale, type LabelledDraw, pickOne } from "./draw.js";
@@ -15,7 +15,7 @@ export interface Field<T> {
   readonly isCombined?: true;
   /** Absent: the value is not drawn, or together with the time or the nodes of the fault. */
   readonly draw?: (draws: Draws) => T | undefined;
-  /** What `draw` uses, by the names of `--fault-param`. */
+  /** What `draw` uses, by the names of `--set`. */
   readonly params?: ParamSpecs;
   readonly isOptional?: true;
 }
@@ -148,7 +148,7 @@ export const describeLimits = ({ min = 0, max, unit }: Limits): string =>
 
 /** How a value is drawn. */
 export interface Drawn<Range> {
-  /** Name for `--fault-param`. */
+  /** Name for `--set`. */
   readonly param: string;
   readonly from: Range;
   /** Label of the draw, if it differs from the word in scripts. */

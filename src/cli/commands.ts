@@ -42,7 +42,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "report",
-    summary: "create the report of a run; list, serve or compare runs",
+    summary: "create the report of a run; list or compare runs",
     load: async () => (await import("./report-command.js")).reportCommand(),
   },
   {
