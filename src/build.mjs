@@ -42,9 +42,9 @@ const ENTRY_POINTS = [
   "src/cli/main",
   "src/cluster/guardian-process",
   "src/config/run-worker",
-  "src/experiment/worker",
+  "src/batch/worker",
   "src/index",
-  "src/replica/main",
+  "src/reference/server/main",
   "src/vitest",
 ];
 /** Packages that most commands load. They are bundled, because opening their hundreds of files takes longer than most commands. */
@@ -126,7 +126,7 @@ writeFileSync(fromRoot("dist/THIRD-PARTY-LICENSES.txt"), licenses.join(`\n${"-".
 
 // Each program is one file, so that it can be copied to a host without its packages. Some of them are CommonJS.
 await build({
-  entryPoints: ["cluster/host-agent", "cluster/guardian-process", "replica/main"].map((name) =>
+  entryPoints: ["cluster/host-agent", "cluster/guardian-process", "reference/server/main"].map((name) =>
     fromRoot(`src/${name}.ts`),
   ),
   outdir: fromRoot("dist/host/src"),

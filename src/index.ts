@@ -22,20 +22,20 @@ export {
   type Probe,
   runSteps,
   type TransactionAccess,
-} from "./definition/database.js";
+} from "./database/definition.js";
 export type { LaunchCommand, NodeSpec, ReadyCheck } from "./cluster/launch.js";
-export type { Container } from "./definition/container.js";
-export type { LaunchTemplate, NodeDefinition } from "./definition/nodes.js";
+export type { Container } from "./cluster/container/container.js";
+export type { LaunchTemplate, NodeDefinition } from "./cluster/node-definition.js";
 export type { Endpoint } from "./core/endpoint.js";
-export type { HttpRequest, HttpTemplate, ReplyPattern } from "./definition/http-template.js";
+export type { HttpRequest, HttpTemplate, ReplyPattern } from "./database/http/http-template.js";
 export type { TxnStep } from "./workload/txn.js";
 export { defineConfig, type SuiteDefinition, type SuiteOptions, type TestDefinition } from "./config/suite.js";
 export type { RunConfig } from "./core/test-spec.js";
 export type { TestOptions } from "./config/options.js";
-export type { CustomOperation } from "./definition/database-client.js";
+export type { CustomOperation } from "./database/database-client.js";
 export { UsageError } from "./core/usage-error.js";
 export type { RunObserver } from "./core/observer.js";
-export type { RunResult } from "./run/run.js";
+export type { RunResult } from "./run/result.js";
 export { runTest, type RunTestOptions } from "./config/run-test.js";
 export { defineTest, type Test } from "./config/test.js";
 export type { Workload } from "./workload/workload.js";
@@ -43,17 +43,17 @@ export { workloads } from "./workload/presets.js";
 export { faults, type FaultSource } from "./config/faults.js";
 export type { Database } from "./core/database.js";
 export { setting } from "./option.js";
-export { reference } from "./reference/database.js";
-export { redis, valkey } from "./database/redis.js";
-export { etcd } from "./database/etcd.js";
-export { galera } from "./database/galera.js";
-export { mongodb } from "./database/mongodb.js";
-export { mysql } from "./database/mysql.js";
-export { nats } from "./database/nats.js";
-export { patroni } from "./database/patroni.js";
-export { postgres } from "./database/postgres.js";
-export { rabbitmq } from "./database/rabbitmq.js";
-export { zookeeper } from "./database/zookeeper.js";
+export { reference } from "./reference/reference.js";
+export { redis, valkey } from "./database/known/redis.js";
+export { etcd } from "./database/known/etcd.js";
+export { galera } from "./database/known/galera.js";
+export { mongodb } from "./database/known/mongodb.js";
+export { mysql } from "./database/known/mysql.js";
+export { nats } from "./database/known/nats.js";
+export { patroni } from "./database/known/patroni.js";
+export { postgres } from "./database/known/postgres.js";
+export { rabbitmq } from "./database/known/rabbitmq.js";
+export { zookeeper } from "./database/known/zookeeper.js";
 /** Generators of operations and their combinators, for workloads of your own. */
 export * as gen from "./workload/gen.js";
 export type { Op } from "./workload/generate-ops.js";

@@ -1,9 +1,9 @@
 /** The entry point `kvtest/vitest`. Importing it adds matchers for histories to the `expect` of vitest. */
 
 import { expect } from "vitest";
-import { type MatcherOptions, matchers } from "./suite/matchers.js";
+import { type MatcherOptions, matchers } from "./batch/ci/matchers.js";
 
-export { type HistoryLike, toHistory, type MatcherOptions, type MatcherResult, matchers } from "./suite/matchers.js";
+export { type HistoryLike, toHistory, type MatcherOptions, type MatcherResult, matchers } from "./batch/ci/matchers.js";
 
 interface HistoryMatchers<R> {
   /** Expects a valid result of `runTest`, or a history with what `kvtest check` requires of its kind. */

@@ -56,7 +56,7 @@ describe("the repository", () => {
   test("is read completely", () => {
     expect(sources.length).toBeGreaterThan(100);
     expect(sources.map(({ path }) => path)).toContain("checker/history/event.ts");
-    expect(sources.map(({ path }) => path)).toContain("src/replica/main.ts");
+    expect(sources.map(({ path }) => path)).toContain("src/reference/server/main.ts");
   });
 
   for (const [name, rule] of Object.entries(rules)) {
@@ -83,11 +83,10 @@ describe("the rules", () => {
       "checker/x.ts: may not import node:child_process (checker is pure)",
     ]);
     for (const path of [
-      "src/workload/x.ts",
-      "src/replica/create-core.ts",
-      "src/replica/raft/x.ts",
-      "src/replica/protocol/wire.ts",
-      "src/replica/protocol/x.ts",
+      "src/reference/server/create-core.ts",
+      "src/reference/server/raft/x.ts",
+      "src/reference/server/protocol/wire.ts",
+      "src/reference/server/protocol/x.ts",
     ]) {
       expect(violations(path, `export { z } from "zod";`)).toHaveLength(1);
       expect(violations(path, `const fs = await import("node:fs");`)).toHaveLength(1);
@@ -102,22 +101,25 @@ describe("the rules", () => {
     const sideways: readonly (readonly [string, string])[] = [
       ["checker/history/x.ts", "../../nemesis/fault.js"],
       ["nemesis/x.ts", "../checker/verdict.js"],
-      ["nemesis/x.ts", "../src/replica/protocol/wire.js"],
-      ["src/workload/x.ts", "../replica/protocol/wire.js"],
+      ["nemesis/x.ts", "../src/reference/server/protocol/wire.js"],
+      ["src/workload/x.ts", "../reference/server/protocol/wire.js"],
       ["src/workload/x.ts", "../config/config.js"],
       ["src/workload/x.ts", "../../nemesis/fault.js"],
-      ["src/definition/x.ts", "../config/config.js"],
+      ["src/database/x.ts", "../config/plan.js"],
+      ["src/database/x.ts", "../reference/server/protocol/wire.js"],
+      ["src/batch/x.ts", "../setup/init/draft.js"],
       ["src/config/x.ts", "../run/run.js"],
+      ["src/cli/x.ts", "../run/run.js"],
       ["src/cluster/x.ts", "../run/run.js"],
       ["src/report/x.ts", "../run/archive.js"],
       ["src/run/x.ts", "../cli/main.js"],
-      ["src/replica/x.ts", "../../checker/verdict.js"],
-      ["src/replica/x.ts", "../../nemesis/fault.js"],
-      ["src/replica/x.ts", "../core/endpoint.js"],
-      ["src/replica/protocol/wire.ts", "../quorum/core.js"],
-      ["src/replica/protocol/x.ts", "../node.js"],
-      ["src/cluster/x.ts", "../replica/node.js"],
-      ["src/cluster/x.ts", "../replica/protocol/wire.js"],
+      ["src/reference/server/x.ts", "../../../checker/verdict.js"],
+      ["src/reference/server/x.ts", "../../../nemesis/fault.js"],
+      ["src/reference/server/x.ts", "../../core/endpoint.js"],
+      ["src/reference/server/protocol/wire.ts", "../quorum/core.js"],
+      ["src/reference/server/protocol/x.ts", "../node.js"],
+      ["src/cluster/x.ts", "../reference/server/node.js"],
+      ["src/cluster/x.ts", "../reference/server/protocol/wire.js"],
       ["src/cluster/x.ts", "../config/modes.js"],
       ["src/run/x.ts", "../database/etcd.js"],
       ["src/report/x.ts", "../config/quorum-mode.js"],
@@ -146,16 +148,16 @@ describe("the rules", () => {
       ["checker/history/x.ts", "../verdict.js"],
       ["src/workload/x.ts", "./each.js"],
       ["src/workload/x.ts", "../../checker/verdict.js"],
-      ["src/definition/x.ts", "../replica/protocol/wire.js"],
+      ["src/reference/x.ts", "./server/protocol/wire.js"],
       ["src/cluster/x.ts", "../core/endpoint.js"],
       ["src/report/chart/x.ts", "../packed.js"],
       ["src/report/x.ts", "./page/payload.js"],
       ["src/report/page/x.ts", "../specs.js"],
-      ["src/replica/x.ts", "./protocol/leader.js"],
-      ["src/replica/quorum/x.ts", "../protocol/wire.js"],
-      ["src/cli/x.ts", "../run/run.js"],
+      ["src/reference/server/x.ts", "./protocol/leader.js"],
+      ["src/reference/server/quorum/x.ts", "../protocol/wire.js"],
+      ["src/config/run-test.ts", "../run/run.js"],
       ["src/run/x.ts", "../../nemesis/index.js"],
-      ["test/x.test.ts", "../src/replica/node.js"],
+      ["test/x.test.ts", "../src/reference/server/node.js"],
     ] as const) {
       expect(violations(path, `import { x } from "${name}";`), path).toEqual([]);
     }
@@ -163,8 +165,11 @@ describe("the rules", () => {
   });
 
   test("reject imports of the replica program, also in tests", () => {
-    for (const path of ["src/cluster/node.ts", "test/replica/x.test.ts"]) {
-      const [problem] = violations(path, `import "../${path.startsWith("test") ? "../src/" : ""}replica/main.js";`);
+    for (const path of ["src/cluster/node.ts", "test/reference/x.test.ts"]) {
+      const [problem] = violations(
+        path,
+        `import "../${path.startsWith("test") ? "../src/" : ""}reference/server/main.js";`,
+      );
       expect(problem).toContain("spawned, never imported");
     }
   });
@@ -190,10 +195,10 @@ describe("the rules", () => {
 
   test("reject printing outside of src/cli", () => {
     for (const text of [`console.log("x");`, `process.stdout.write("x");`, `const { write } = process.stderr;`]) {
-      for (const path of ["checker/x.ts", "nemesis/x.ts", "src/run/x.ts", "src/replica/node.ts"]) {
+      for (const path of ["checker/x.ts", "nemesis/x.ts", "src/run/x.ts", "src/reference/server/node.ts"]) {
         expect(violations(path, text)).toEqual([expect.stringContaining("only src/cli does")]);
       }
-      for (const path of ["src/cli/x.ts", "src/replica/main.ts", "test/x.test.ts"])
+      for (const path of ["src/cli/x.ts", "src/reference/server/main.ts", "test/x.test.ts"])
         expect(violations(path, text)).toEqual([]);
     }
     expect(violations("src/run/x.ts", `// console.log("x")`)).toEqual([]);
@@ -201,7 +206,7 @@ describe("the rules", () => {
 
   test("reject clocks in pure code, and random numbers that do not come from the seed", () => {
     expect(violations("checker/x.ts", `const t = Date.now();`)).toHaveLength(1);
-    expect(violations("src/replica/protocol/x.ts", `performance.now();`)).toHaveLength(1);
+    expect(violations("src/reference/server/protocol/x.ts", `performance.now();`)).toHaveLength(1);
     expect(violations("src/run/x.ts", `performance.now();`)).toEqual([]);
     expect(violations("src/run/x.ts", `Math.random();`)).toHaveLength(1);
     expect(violations("test/x.test.ts", `Math.random();`)).toEqual([]);
@@ -234,14 +239,7 @@ describe("the rules", () => {
         expect(violations(path, text), place).not.toEqual([]);
       }
     }
-    for (const fine of [
-      "http://127.0.0.1:80/x",
-      "src/workload/x.ts",
-      "./work/x",
-      "/tmp/kvtest",
-      "1.10.2.3",
-      "~/home/x",
-    ]) {
+    for (const fine of ["http://127.0.0.1:80/x", "./work/x", "/tmp/kvtest", "1.10.2.3", "~/home/x"]) {
       expect(violations("README.md", `see ${fine} there`)).toEqual([]);
     }
   });

@@ -7,9 +7,9 @@ export const UNIT_TESTS = [
   "test/core/outcome.test.ts",
   "test/nemesis/schedule/**/*.test.ts",
   "test/nemesis/{timings,run-schedule,network/latency}.test.ts",
-  "test/experiment/fewer-nodes.test.ts",
-  "test/replica/conformance.test.ts",
-  "test/replica/{hunt,protocol,quorum}/**/*.test.ts",
+  "test/batch/fewer-nodes.test.ts",
+  "test/reference/server/conformance.test.ts",
+  "test/reference/server/{hunt,protocol,quorum}/**/*.test.ts",
 ];
 
 export default defineConfig({

@@ -13,14 +13,14 @@ import { loadSuite, formatSuiteCommand } from "../config/suite.js";
 import type { ConfiguredDatabase } from "../core/database.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { readVersionOfKvtest } from "../core/version.js";
-import type { Shard } from "../experiment/campaign-file.js";
-import { formatCampaign, formatProgress, renderCampaign } from "../experiment/campaign-page.js";
-import { judgeCampaign, listKnownFailures } from "../experiment/campaign-report.js";
-import { judgeShard, mergeResults, readKnown } from "../experiment/campaign-results.js";
-import { readShard } from "../experiment/campaign-shard.js";
-import { type CampaignRun, type CampaignTest, runShard } from "../experiment/campaign.js";
-import { drawTest } from "../experiment/draw-test.js";
-import { readProgramState } from "../experiment/program-state.js";
+import type { Shard } from "../batch/campaign/campaign-file.js";
+import { formatCampaign, formatProgress, renderCampaign } from "../batch/campaign/campaign-page.js";
+import { judgeCampaign, listKnownFailures } from "../batch/campaign/campaign-report.js";
+import { judgeShard, mergeResults, readKnown } from "../batch/campaign/campaign-results.js";
+import { readShard } from "../batch/campaign/campaign-shard.js";
+import { type CampaignRun, type CampaignTest, runShard } from "../batch/campaign/campaign.js";
+import { drawTest } from "../batch/campaign/draw-test.js";
+import { readProgramState } from "../batch/campaign/program-state.js";
 import {
   combineSettings,
   formatSetting,
@@ -29,9 +29,9 @@ import {
   loadDatabases,
   readAxes,
   formatArguments,
-} from "../experiment/settings.js";
+} from "../batch/sweep/settings.js";
 import { duration, integer, parseValue, PERCENT, type Given } from "../option.js";
-import { REFERENCE } from "../reference/database.js";
+import { REFERENCE } from "../reference/reference.js";
 import { writeFileAtomically, formatRunId } from "../run/create-run.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";

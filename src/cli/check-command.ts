@@ -3,10 +3,10 @@
 import { Command } from "commander";
 import { CLAIM_NAMES } from "../../checker/judge.js";
 import { MODEL_NAMES } from "../../checker/model/models.js";
-import { checkPath, type CheckResult } from "../check/check-path.js";
-import { inputInWords } from "../check/input.js";
-import { type CheckFlags, MAP_OPTION } from "../check/options.js";
-import { CHECKABLE_NAMES } from "../check/subject.js";
+import { checkPath, type CheckResult } from "../run/check-path.js";
+import { inputInWords } from "../run/check-input.js";
+import { type CheckFlags, MAP_OPTION } from "../run/check-options.js";
+import { CHECKABLE_NAMES } from "../run/check-subject.js";
 import type { IllustratedViolation } from "../report/violations.js";
 import { describeFailure, exitCodeOf, warn } from "./exit.js";
 import { filterHelp } from "./given-options.js";

@@ -10,8 +10,8 @@ import { FORMATS } from "../../checker/history/reader.js";
 import { writeFileAtomically } from "../run/create-run.js";
 import { RUN_FILES } from "../run/files.js";
 import { isRunDirectory, readHistoryFile } from "../run/history-file.js";
-import { describeOperations, onlyKeys, refusal } from "../check/input.js";
-import { MAP_OPTION, readMapping } from "../check/options.js";
+import { describeOperations, onlyKeys, refusal } from "../run/check-input.js";
+import { MAP_OPTION, readMapping } from "../run/check-options.js";
 import { UsageError } from "./exit.js";
 
 interface Flags {

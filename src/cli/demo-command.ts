@@ -1,14 +1,14 @@
 /** `kvtest cluster demo`: runs a scenario on a real cluster, step by step. */
 
 import { Command } from "commander";
-import { SCENARIOS } from "../shell/scenarios.js";
-import { runScenario } from "../shell/run-scenario.js";
+import { SCENARIOS } from "../reference/shell/scenarios.js";
+import { runScenario } from "../reference/shell/run-scenario.js";
 import {
   formatScenarioPart,
   formatConclusion,
   formatScenarioStep,
   formatScenarioTitle,
-} from "../shell/scenario-text.js";
+} from "../reference/shell/scenario-text.js";
 import { EXIT, UsageError } from "./exit.js";
 import { handleShutdown } from "./signals.js";
 

@@ -2,18 +2,18 @@
 
 import { Command } from "commander";
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
-import { choosePrograms } from "../adapter/choose-programs.js";
-import { DefinitionError } from "../adapter/preflight.js";
+import { choosePrograms } from "../database/choose-programs.js";
+import { DefinitionError } from "../database/http/preflight.js";
 import { DATABASE_OPTIONS, findProjectDatabase, isBuiltIn, requireDatabase } from "../config/load.js";
 import { HOST_OPTIONS, TEST_OPTIONS } from "../config/options.js";
 import { withOptions } from "../config/plan.js";
-import { DATABASES } from "../database/catalogue.js";
-import { ProgramError } from "../definition/installed-program.js";
-import { checkEnvironment, type EnvironmentCheck } from "../doctor/check-environment.js";
-import { checkHosts } from "../doctor/check-hosts.js";
-import { describeDatabase } from "../doctor/describe-database.js";
-import { describePreflight } from "../doctor/try-database.js";
-import { REFERENCE } from "../reference/database.js";
+import { DATABASES } from "../database/known/catalogue.js";
+import { ProgramError } from "../cluster/installed-program.js";
+import { checkEnvironment, type EnvironmentCheck } from "../setup/doctor/check-environment.js";
+import { checkHosts } from "../setup/doctor/check-hosts.js";
+import { describeDatabase } from "../setup/doctor/describe-database.js";
+import { describePreflight } from "../setup/doctor/try-database.js";
+import { REFERENCE } from "../reference/reference.js";
 import { EXIT, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";
 import { startTrial } from "./start-trial.js";

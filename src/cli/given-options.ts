@@ -83,7 +83,7 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
 /** Beside a store that `kvtest init` has not described yet, a pass of the reference store would be taken for its own. */
 async function requireNoComposeFile(command: Command): Promise<readonly []> {
   if (["simulate", "mode"].some((name) => isGiven(command, name)) || command.name() === "doctor") return [];
-  const { findComposeFile } = await import("../adapter/compose.js");
+  const { findComposeFile } = await import("../database/compose/compose.js");
   const file = findComposeFile(".");
   if (file === null) return [];
   throw new UsageError(`there is a ${file} here, but no kvtest.config.yaml:`, [

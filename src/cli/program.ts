@@ -2,7 +2,7 @@
 
 import { Command, CommanderError } from "commander";
 import { readVersionOfKvtest } from "../core/version.js";
-import { isForeignError } from "../definition/foreign-code.js";
+import { isForeignError } from "../database/foreign-code.js";
 import { escapeInvisible } from "../report/chart/html.js";
 import { COMMAND_GROUPS, type CommandEntry, COMMANDS } from "./commands.js";
 import { AlreadyDone, describeFailure, EXIT } from "./exit.js";

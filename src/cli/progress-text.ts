@@ -1,7 +1,7 @@
 /** Texts about the progress of many runs. */
 
 import { relative, resolve } from "node:path";
-import type { FinishedTask } from "../experiment/sweep-plan.js";
+import type { FinishedTask } from "../batch/sweep/sweep-plan.js";
 
 /** Estimates the remaining time from the runs so far. */
 export class TimeEstimate {

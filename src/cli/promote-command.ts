@@ -4,7 +4,7 @@ import { Command } from "commander";
 import type { Address } from "../core/endpoint.js";
 import { duration, parseValue } from "../option.js";
 import { ReplicaConnection } from "../reference/connection.js";
-import type { Json } from "../replica/protocol/wire.js";
+import type { Json } from "../reference/server/protocol/wire.js";
 import { EXIT, UsageError } from "./exit.js";
 
 interface Flags {

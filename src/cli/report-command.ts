@@ -3,7 +3,7 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { Command } from "commander";
-import { checkEverything } from "../check/check-path.js";
+import { checkEverything } from "../run/check-path.js";
 import { truncate } from "../report/chart/format.js";
 import { type EmbeddedHistory, renderViewer } from "../report/viewer.js";
 import { listRuns, type RunSummary, RUN_FILES, isDirectory } from "../run/archive.js";

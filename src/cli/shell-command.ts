@@ -7,10 +7,10 @@ import { createInterface, type Interface } from "node:readline";
 import { Command } from "commander";
 import { invalidValue } from "../../checker/base/text.js";
 import { duration, parseValue } from "../option.js";
-import { listClusters, connectControl } from "../shell/channel.js";
-import { parseCommand, SHELL_COMMANDS } from "../shell/command.js";
-import { completeLine } from "../shell/complete.js";
-import { ShellSession } from "../shell/session.js";
+import { listClusters, connectControl } from "../reference/shell/channel.js";
+import { parseCommand, SHELL_COMMANDS } from "../reference/shell/command.js";
+import { completeLine } from "../reference/shell/complete.js";
+import { ShellSession } from "../reference/shell/session.js";
 import { EXIT, UsageError } from "./exit.js";
 
 interface Flags {

@@ -11,17 +11,17 @@ import { requireResourcesOfAll } from "../config/requirements.js";
 import { formatLikeCommand } from "../config/run-test.js";
 import { formatSuiteCommand } from "../config/suite.js";
 import { quoteArgument } from "../core/quote-argument.js";
-import { countKeys } from "../experiment/candidate.js";
+import { countKeys } from "../batch/shrink/candidate.js";
 import {
   refutedClaims,
   type InvalidRun,
   shrinkInvalidRun,
   type ShrinkResult,
   TRIES,
-} from "../experiment/shrink-run.js";
-import type { CandidateResult } from "../experiment/shrink.js";
+} from "../batch/shrink/shrink-run.js";
+import type { CandidateResult } from "../batch/shrink/shrink.js";
 import { duration, integer, parseValue } from "../option.js";
-import { REFERENCE } from "../reference/database.js";
+import { REFERENCE } from "../reference/reference.js";
 import { formatNumber, formatDuration, formatPercent } from "../report/chart/format.js";
 import { describeFault } from "../report/fault-text.js";
 import { RUN_FILES, isDirectory } from "../run/files.js";

@@ -1,6 +1,6 @@
 /** Handles Ctrl-C, SIGTERM, a closed terminal and crashes, so that cleanup happens before the process exits. */
 
-import { isForeignError } from "../definition/foreign-code.js";
+import { isForeignError } from "../database/foreign-code.js";
 import { EXIT } from "./exit.js";
 
 export interface Shutdown {

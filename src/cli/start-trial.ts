@@ -2,14 +2,14 @@
 
 import { once } from "node:events";
 import { constants } from "node:os";
-import type { ChosenDatabase } from "../adapter/configure.js";
-import type { DefinedDatabase } from "../adapter/database.js";
+import type { ChosenDatabase } from "../database/configure.js";
+import type { DefinedDatabase } from "../database/create-database.js";
 import { HAS_PRIVATE_NETWORK, startInPrivateNetwork } from "../cluster/private-network.js";
 import type { LoadedTest } from "../config/load.js";
 import { requirePlan } from "../config/plan.js";
 import { requireResources, chooseNetwork } from "../config/requirements.js";
 import type { PreparedPrograms } from "../core/database.js";
-import { type Trial, tryDatabase } from "../doctor/try-database.js";
+import { type Trial, tryDatabase } from "../setup/doctor/try-database.js";
 import { UsageError, AlreadyDone } from "./exit.js";
 import { handleShutdown } from "./signals.js";
 

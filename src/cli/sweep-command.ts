@@ -5,17 +5,17 @@ import { availableParallelism } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { Command } from "commander";
 import { formatCount, toKebabCase } from "../../checker/base/text.js";
-import { PLAIN_VALUE } from "../adapter/configure.js";
+import { PLAIN_VALUE } from "../database/configure.js";
 import { isBuiltIn } from "../config/load.js";
 import { formatOptions, splitSettings, normalizeOptions } from "../config/options.js";
 import { configureCluster } from "../config/plan.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { readVersionOfKvtest } from "../core/version.js";
-import type { EvaluationResult } from "../experiment/evaluations.js";
-import { type MeasuredRun, runFigures } from "../experiment/figures.js";
-import { recommendSetting, type SweepReport } from "../experiment/recommendation.js";
-import { runSweep } from "../experiment/run-sweep.js";
+import type { EvaluationResult } from "../batch/evaluations.js";
+import { type MeasuredRun, runFigures } from "../batch/sweep/figures.js";
+import { recommendSetting, type SweepReport } from "../batch/sweep/recommendation.js";
+import { runSweep } from "../batch/sweep/run-sweep.js";
 import {
   formatSetting,
   combineSettings,
@@ -31,10 +31,10 @@ import {
   formatArguments,
   toOptions,
   isAboutFaults,
-} from "../experiment/settings.js";
-import { type Described, summarizeSweep } from "../experiment/summary.js";
-import { listSweepCharts } from "../experiment/sweep-charts.js";
-import { renderSweep } from "../experiment/sweep-page.js";
+} from "../batch/sweep/settings.js";
+import { type Described, summarizeSweep } from "../batch/sweep/summary.js";
+import { listSweepCharts } from "../batch/sweep/sweep-charts.js";
+import { renderSweep } from "../batch/sweep/sweep-page.js";
 import {
   createSweep,
   type FinishedTask,
@@ -44,10 +44,10 @@ import {
   type SweepPlan,
   remainingTasks,
   writePlan,
-} from "../experiment/sweep-plan.js";
-import { formatSweepTable } from "../experiment/sweep-text.js";
+} from "../batch/sweep/sweep-plan.js";
+import { formatSweepTable } from "../batch/sweep/sweep-text.js";
 import { integer, parseValue } from "../option.js";
-import { REFERENCE } from "../reference/database.js";
+import { REFERENCE } from "../reference/reference.js";
 import { MODE_NAMES, MODES } from "../reference/modes/modes.js";
 import { DEFAULT_STORE_NODES } from "../reference/settings.js";
 import { escapeInvisible } from "../report/chart/html.js";

@@ -17,7 +17,7 @@ import {
 import { type Options, readMeta } from "../option.js";
 import { MODE_NAMES, MODES } from "../reference/modes/modes.js";
 import { findModes, SHARED_SETTINGS } from "../reference/settings.js";
-import { type PlantedBug, PLANTED_BUGS } from "../replica/protocol/planted-bugs.js";
+import { type PlantedBug, PLANTED_BUGS } from "../reference/server/protocol/planted-bugs.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { UsageError } from "./exit.js";
 import { collectValues, filterHelp, joinValues } from "./given-options.js";

@@ -1,7 +1,7 @@
 /** Writes the report of a checked run or history as a page. */
 
 import { basename } from "node:path";
-import type { CheckResult } from "../check/check-path.js";
+import type { CheckResult } from "../run/check-path.js";
 import { renderReport } from "../report/report.js";
 import { isDirectory } from "../run/archive.js";
 import { writeFileAtomically } from "../run/create-run.js";

@@ -9,7 +9,15 @@ import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
-import { CLIENTS, type Fault, type UndoJournal, type Links, REAL_TIME, type System, type Target } from "../../nemesis/index.js";
+import {
+  CLIENTS,
+  type Fault,
+  type UndoJournal,
+  type Links,
+  REAL_TIME,
+  type System,
+  type Target,
+} from "../../nemesis/index.js";
 import { createBypassWatcher } from "../../nemesis/network/bypass.js";
 import { poll } from "../../nemesis/timeout.js";
 import type { StartContext } from "../core/database.js";

@@ -10,11 +10,20 @@ import { removeFaketimeFiles } from "../../nemesis/host/faketime.js";
 import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
 import { canMount } from "../../nemesis/host/privileges.js";
 import type { SlowDisk } from "../../nemesis/host/slow-disk.js";
-import { damageFiles, createFailingCalls, type FaultKind, createFakeClock, createSlowDisk, openDataDisk, openSmallDisk, wipeFolder } from "../../nemesis/index.js";
+import {
+  damageFiles,
+  createFailingCalls,
+  type FaultKind,
+  createFakeClock,
+  createSlowDisk,
+  openDataDisk,
+  openSmallDisk,
+  wipeFolder,
+} from "../../nemesis/index.js";
 import { createDraw } from "../../nemesis/schedule/draw.js";
 import type { Address } from "../core/endpoint.js";
 import { HostError } from "../core/usage-error.js";
-import { locateInRoot } from "../definition/container-root.js";
+import { locateInRoot } from "./container/container-root.js";
 import type { HardwareAccess, LaunchCommand, NodeSpec } from "./launch.js";
 import type { HardwareFaults, NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
 
@@ -173,7 +182,8 @@ function createFileFaults(
 
 const PROBE_TIMEOUT_MS = 2_000;
 
-const read = (probe: NonNullable<HardwareAccess["readClock"]>, address: Address): Promise<number> => probe(address, PROBE_TIMEOUT_MS);
+const read = (probe: NonNullable<HardwareAccess["readClock"]>, address: Address): Promise<number> =>
+  probe(address, PROBE_TIMEOUT_MS);
 
 /**
  * Starts the program through `env`, so that the libraries are loaded into the program only, and not into the command that

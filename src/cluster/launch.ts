@@ -1,8 +1,8 @@
 /** How the nodes of a cluster are started, and when they are ready. */
 
 import type { Address } from "../core/endpoint.js";
-import type { RequiredProgram } from "../definition/installed-program.js";
-import type { LaunchTemplate, NodeDefinition } from "../definition/nodes.js";
+import type { RequiredProgram } from "./installed-program.js";
+import type { LaunchTemplate, NodeDefinition } from "./node-definition.js";
 
 /** The parameters of a node. */
 export interface NodeSpec {

@@ -103,7 +103,7 @@ export function openLocalHost(
   const guardian = new Guardian(dir, isRemote ? dir : undefined);
   mkdirSync(join(dir, "logs"), { recursive: true });
   return {
-    replica: { command: process.execPath, program: packageFile("dist/src/replica/main.js") },
+    replica: { command: process.execPath, program: packageFile("dist/src/reference/server/main.js") },
     dir,
     async openNode(name) {
       const dataDir = resolve(dir, "data", name);

@@ -4,7 +4,7 @@ import type { Framing } from "../../nemesis/network/message-faults.js";
 import type { System } from "../../nemesis/index.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
 import type { ClusterDefinition, LaunchCommand, NodeSpec } from "./launch.js";
-import type { NodeDefinition } from "../definition/nodes.js";
+import type { NodeDefinition } from "./node-definition.js";
 import type { NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
 import type { NodeLaunch, ReadyLine } from "./local-host.js";
 

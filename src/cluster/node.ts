@@ -6,7 +6,7 @@ import type { NodeExit } from "../../checker/run/run-record.js";
 import type { ProcessState, ProcessTarget } from "../../nemesis/host/process-group.js";
 import type { Address } from "../core/endpoint.js";
 import { hideSecrets } from "../core/secrets.js";
-import { findMissingDependency } from "../definition/container.js";
+import { findMissingDependency } from "./container/container.js";
 import { formatLastOutput, formatListeners } from "./explain-not-ready.js";
 import type { NodeSpec } from "./launch.js";
 import type { ReadyLine, ExitStatus, NodePlacement, NodeRunner } from "./local-host.js";

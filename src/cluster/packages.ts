@@ -1,7 +1,7 @@
 /** Install commands for the system's package manager. */
 
 import type { ClusterDefinition } from "./launch.js";
-import { findMissingPackages, findMissingPrograms } from "../definition/installed-program.js";
+import { findMissingPackages, findMissingPrograms } from "./installed-program.js";
 import { existsSync, readFileSync } from "node:fs";
 import type { Obstacle } from "../cluster/private-network.js";
 

@@ -7,7 +7,7 @@ import type { Placement, Database } from "../core/database.js";
 import type { DatacenterConfig } from "../core/datacenters.js";
 import { nameNodes, NODES_MAX } from "../core/test-spec.js";
 import { type Values, readOptions, type Given, formatValue, parseValue, duration } from "../option.js";
-import { REFERENCE } from "../reference/database.js";
+import { REFERENCE } from "../reference/reference.js";
 import { REFERENCE_OPTIONS } from "../reference/settings.js";
 import { HOST_OPTIONS, type GivenOptions, CLUSTER_OPTIONS, PLACEMENT_OPTIONS, splitSettings } from "./options.js";
 

@@ -1,7 +1,7 @@
 /** Plans the test of an earlier run again. A run directory is untrusted: it can only choose among the built-in databases. */
 
 import { resolve } from "node:path";
-import { PLAIN_VALUE } from "../adapter/configure.js";
+import { PLAIN_VALUE } from "../database/configure.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN } from "../core/secrets.js";
 import type { ParseResult, ScheduledTest, RunConfig, TestSpec, SuiteTestReference } from "../core/test-spec.js";

@@ -10,7 +10,7 @@ import { hideSecrets } from "../core/secrets.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
-import { REFERENCE } from "../reference/database.js";
+import { REFERENCE } from "../reference/reference.js";
 import { HOST_OPTIONS } from "./options.js";
 import type { PlannedTest } from "./plan.js";
 

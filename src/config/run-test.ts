@@ -1,6 +1,5 @@
 /** Runs a test. Every command and every program comes through here. */
 
-import type { CheckOptions } from "../run/judge-options.js";
 import { once } from "node:events";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import { NodeStartError } from "../cluster/node.js";
@@ -12,7 +11,9 @@ import { quoteArgument } from "../core/quote-argument.js";
 import type { ScheduledTest } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
-import { type RunOptions, type RunResult, type JudgedHistory, runInMemory, run } from "../run/run.js";
+import type { CheckOptions } from "../run/judge-options.js";
+import type { RunResult, JudgedHistory } from "../run/result.js";
+import { type RunOptions, runInMemory, run } from "../run/run.js";
 import { loadTest, type Origin } from "./load.js";
 import { HOST_OPTIONS, formatOptions, type GivenOptions } from "./options.js";
 import { type PlannedTest, planTest, restoreTest } from "./plan.js";

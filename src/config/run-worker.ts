@@ -3,7 +3,7 @@
 import { errorMessage } from "../../checker/base/text.js";
 import { NodeStartError } from "../cluster/node.js";
 import { isUsageError } from "../core/usage-error.js";
-import { isForeignError } from "../definition/foreign-code.js";
+import { isForeignError } from "../database/foreign-code.js";
 import { type WorkerMessage, type WorkerJob, runTest, unpackTest } from "./run-test.js";
 
 const aborted = new AbortController();

@@ -7,7 +7,7 @@ import { quoteArgument } from "../core/quote-argument.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import type { Given } from "../option.js";
-import { REFERENCE } from "../reference/database.js";
+import { REFERENCE } from "../reference/reference.js";
 import { type Origin, type LoadedTest, loadDatabase, addParts } from "./load.js";
 import { type Expect, mergeOptions, omit } from "./options.js";
 import { planTest, type PlannedTest } from "./plan.js";

@@ -14,6 +14,7 @@ import type { RunObserver } from "./observer.js";
 import type { TestCluster } from "./test-cluster.js";
 import type { DatabaseInfo, ScheduledTest, TestSpec } from "./test-spec.js";
 
+/** A database that kvtest can test, before its settings are applied. Presets such as `etcd()` and definitions become one. */
 export interface Database {
   readonly name: string;
   /** Validates its settings for this placement, and starts nothing. Adds to `problems`; null: they leave nothing to go on with. */

@@ -16,7 +16,20 @@ import { MaelstromClient, type MaelstromClientOptions, type MalformedReply } fro
 import { MaelstromMessageLog } from "./message-log.js";
 import { type Body, type Message, parseLine } from "./message.js";
 import { CLIENT_NAME, type Latency, SimulatedNetwork } from "./network.js";
-import { acceptedWithWarning, invalidLine, malformedReply, NodeFailure, type NodeProblem, endlessLine, overloaded, requestFailed, startFailed, tooManyMessages, undeliverableMessage, unexpectedExit } from "./node-problem.js";
+import {
+  acceptedWithWarning,
+  invalidLine,
+  malformedReply,
+  NodeFailure,
+  type NodeProblem,
+  endlessLine,
+  overloaded,
+  requestFailed,
+  startFailed,
+  tooManyMessages,
+  undeliverableMessage,
+  unexpectedExit,
+} from "./node-problem.js";
 import { type NodeExit, NodeProcess, LINE_BYTES_MAX, PENDING_BYTES_MAX } from "./node-process.js";
 import { replyShape, type ReplyShape } from "./reply.js";
 import { createServices, replyTo } from "./services.js";

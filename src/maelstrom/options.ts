@@ -3,7 +3,7 @@
 import { type PartitionShape, NODES_MIN } from "../../nemesis/schedule/grudge.js";
 import { NAMED_NODES_MAX } from "../core/test-spec.js";
 import { option, text, integer, list, type Given, readOptions } from "../option.js";
-import { MAELSTROM_SETTINGS } from "./database.js";
+import { MAELSTROM_SETTINGS } from "./create-database.js";
 
 export const MAELSTROM_OPTIONS = {
   bin: option("the program of a node", text(), { placeholder: "<file>" }),

@@ -3,7 +3,7 @@
 import { poll } from "../../nemesis/timeout.js";
 import type { System, Time } from "../../nemesis/index.js";
 import { isArray, isObject } from "../../checker/base/json.js";
-import type { Json, NodeRequest, Request } from "../replica/protocol/wire.js";
+import type { Json, NodeRequest, Request } from "./server/protocol/wire.js";
 import type { RequestResult } from "./connection.js";
 import { leaderTerm } from "./leadership.js";
 

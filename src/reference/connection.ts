@@ -9,7 +9,7 @@
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Address } from "../core/endpoint.js";
-import type { NodeRequest, Reply, ReplyLine, Request } from "../replica/protocol/wire.js";
+import type { NodeRequest, Reply, ReplyLine, Request } from "./server/protocol/wire.js";
 import type { ErrorName } from "../core/outcome.js";
 
 /** A reply, or the reason why there is none. */

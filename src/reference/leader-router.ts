@@ -6,7 +6,7 @@
  */
 
 import type { Time } from "../../nemesis/index.js";
-import type { ReplicaError, Request } from "../replica/protocol/wire.js";
+import type { ReplicaError, Request } from "./server/protocol/wire.js";
 import type { RequestResult, Channel, Dial } from "./connection.js";
 import type { ErrorName } from "../core/outcome.js";
 

@@ -2,7 +2,7 @@
 
 import type { Json } from "../../checker/history/event.js";
 import type { Invocation } from "../workload/generator.js";
-import type { Request } from "../replica/protocol/wire.js";
+import type { Request } from "./server/protocol/wire.js";
 import type { Client, Completion } from "../core/client.js";
 import type { RequestResult, Channel, Dial } from "./connection.js";
 import { completionTypeOf } from "../core/outcome.js";

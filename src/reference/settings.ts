@@ -19,8 +19,8 @@ import {
   formatValue,
   readOptions,
 } from "../option.js";
-import { findPlantedBug, type BugName } from "../replica/protocol/planted-bugs.js";
-import type { ProtocolConfig } from "../replica/protocol/wire.js";
+import { findPlantedBug, type BugName } from "./server/protocol/planted-bugs.js";
+import type { ProtocolConfig } from "./server/protocol/wire.js";
 import type { GOSSIP_SETTINGS } from "./modes/gossip.js";
 import type { LEADER_SETTINGS } from "./modes/leader.js";
 import { MODE_OPTIONS, scaleTimeout, readModeSettings } from "./modes/mode.js";

@@ -2,7 +2,7 @@
 
 import type { Invocation } from "../workload/generator.js";
 import { type TxnMapping, isReadOnlyTxn, type TxnStep } from "../workload/txn.js";
-import type { Request } from "../replica/protocol/wire.js";
+import type { Request } from "./server/protocol/wire.js";
 import type { Client, Completion } from "../core/client.js";
 import type { Channel, Dial } from "./connection.js";
 import { type ErrorName, completionTypeOf } from "../core/outcome.js";

@@ -3,9 +3,8 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { HistoryEvent } from "../../checker/history/event.js";
-import type { History } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
-import { type RunVerdict, judgeHistory } from "../../checker/judge.js";
+import { judgeHistory } from "../../checker/judge.js";
 import { OnlineRegister, type Violation } from "../../checker/linearizability/online.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { UndoJournal } from "../../nemesis/index.js";
@@ -22,10 +21,11 @@ import { RUN_FILES } from "./files.js";
 import { HistoryWriter } from "./history-writer.js";
 import { createJournal, type JournalFile } from "./journals.js";
 import { type CheckOptions, createJudgeOptions } from "./judge-options.js";
-import { type JudgedRun, judgeRun, type MessageRetention } from "./judge-run.js";
+import { judgeRun, type MessageRetention } from "./judge-run.js";
 import { MessageCapture } from "./message-capture.js";
 import { hideSecretsInLogs } from "./node-logs.js";
 import { runPhases } from "./phases.js";
+import type { RunResult, JudgedHistory } from "./result.js";
 import { ActivityRecorder, type RecordedActivity } from "./trace.js";
 import { updateIndex } from "./update-index.js";
 
@@ -45,18 +45,6 @@ export interface RunOptions {
   readonly failFast?: boolean;
   /** Which link messages to keep: those around a violation (default), all (the latest 131,072), or none. */
   readonly messages?: MessageRetention;
-}
-
-export type { MessageRetention };
-
-/** The outcome of a run. */
-export interface RunResult extends JudgedRun {
-  /** The run directory, with `report.html` and `history.jsonl`. */
-  readonly dir: string;
-  readonly config: RunConfig;
-  readonly interrupted: boolean;
-  /** What went wrong without changing the verdict, such as nodes that had no private networks. */
-  readonly warnings: readonly string[];
 }
 
 /** Only `runTest` calls this, because it provides the network and the hosts. */
@@ -179,13 +167,6 @@ const PROGRESS_MS = 100;
 function idParts({ workload, database, nemesis: { faults }, seed }: TestSpec): readonly string[] {
   const kinds = faults.length > 5 ? `${faults.length}-faults` : faults.join("+") || "no-faults";
   return [workload.name, database.name.replaceAll(/[^\w.]+/g, "-").slice(0, 40), kinds, `s${seed}`];
-}
-
-/** What a run leaves if it has no directory. */
-export interface JudgedHistory {
-  readonly config: TestSpec;
-  readonly history: History;
-  readonly verdict: RunVerdict;
 }
 
 /** Like `run`, for a simulated test, without files and without a report. @throws UsageError for other tests */

@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startReferenceCluster } from "../../dist/src/reference/cluster.js";
+import { startReferenceCluster } from "../../dist/src/reference/start-cluster.js";
 import { RegisterClient } from "../../dist/src/reference/register-client.js";
 import { configureStore } from "../../dist/src/reference/settings.js";
 import { timeLimit } from "../../dist/src/workload/bounds.js";
@@ -16,7 +16,11 @@ import { workloads } from "../../dist/src/workload/presets.js";
 const [rounds = 5, roundMs = 3_000] = process.argv.slice(2).map(Number);
 const KEYS = 10;
 const VALUES = 5;
-const { nodes, protocol } = configureStore({ mode: "quorum", readQuorum: 2, writeQuorum: 2, readRepair: false }, {}, []);
+const { nodes, protocol } = configureStore(
+  { mode: "quorum", readQuorum: 2, writeQuorum: 2, readRepair: false },
+  {},
+  [],
+);
 const workload = workloads.register({ keys: KEYS, cas: false });
 
 const below = (n) => Math.floor(Math.random() * n);

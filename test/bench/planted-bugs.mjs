@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { PLANTED_BUGS } from "../../dist/src/replica/protocol/planted-bugs.js";
+import { PLANTED_BUGS } from "../../dist/src/reference/server/protocol/planted-bugs.js";
 
 const [runs = "900", prefix = ""] = process.argv.slice(2);
 const kvtest = fileURLToPath(new URL("../../dist/src/cli/main.js", import.meta.url));

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { type PlantedBug, PLANTED_BUGS } from "../../src/replica/protocol/planted-bugs.js";
-import { parseFlagText } from "../replica/hunt/hunt.js";
+import { type PlantedBug, PLANTED_BUGS } from "../../src/reference/server/protocol/planted-bugs.js";
+import { parseFlagText } from "../reference/server/hunt/hunt.js";
 import { kvtestHere } from "./kvtest.js";
 import { listProblems } from "../config/plan-test.js";
 

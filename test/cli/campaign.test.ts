@@ -1,8 +1,8 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { readShard } from "../../src/experiment/campaign-shard.js";
-import type { CampaignReport } from "../../src/experiment/campaign-report.js";
+import { readShard } from "../../src/batch/campaign/campaign-shard.js";
+import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, kvtestHere } from "./kvtest.js";
 
 let dir: string;

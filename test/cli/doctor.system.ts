@@ -3,7 +3,7 @@ import { delimiter, join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import { installCommand, detectPackageManager } from "../../src/cluster/packages.js";
-import type { EnvironmentCheck } from "../../src/doctor/check-environment.js";
+import type { EnvironmentCheck } from "../../src/setup/doctor/check-environment.js";
 import { freshDir, program } from "./kvtest.js";
 
 interface DoctorReport {

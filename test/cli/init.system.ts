@@ -43,7 +43,7 @@ test.runIf(HAS_NAMESPACES)("from a Compose file and two curl lines, the first ru
 
 function copyStore(dir = freshDir()): string {
   mkdirSync(dir, { recursive: true });
-  copyFileSync(join(repoRoot, "test/init/elected-store.mjs"), join(dir, "store.mjs"));
+  copyFileSync(join(repoRoot, "test/setup/elected-store.mjs"), join(dir, "store.mjs"));
   return dir;
 }
 

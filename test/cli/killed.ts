@@ -121,7 +121,7 @@ export async function killRun(seed: number, n: number): Promise<KilledResult> {
     if (pick("guardian") < 0.5)
       for (const line of listProcesses(out).filter((one) => one.includes("kvtest-guardian")))
         tryKill(Number(line.trim().split(/\s+/)[0]));
-    const nodes = listProcesses(out).filter((line) => line.includes("replica/main.js"));
+    const nodes = listProcesses(out).filter((line) => line.includes("reference/server/main.js"));
     harness.kill("SIGKILL");
     const run = join(out, readdirSync(out).find((name) => !["latest", "index.html"].includes(name)) ?? "");
     const open = openEntries(harness.pid ?? 0);

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { SweepReport } from "../../src/experiment/recommendation.js";
+import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
 import { freshDir, kvtest, listProcesses, until } from "./kvtest.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };

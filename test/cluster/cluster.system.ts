@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from "vitest";
-import type { LeaderConfig } from "../../src/replica/protocol/wire.js";
-import { type ReferenceCluster, startReferenceCluster } from "../../src/reference/cluster.js";
+import type { LeaderConfig } from "../../src/reference/server/protocol/wire.js";
+import { type ReferenceCluster, startReferenceCluster } from "../../src/reference/start-cluster.js";
 import { ReplicaConnection } from "../../src/reference/connection.js";
 import { freshDir, listProcesses, until } from "../cli/kvtest.js";
 

@@ -3,8 +3,8 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { type RunFigures } from "../../src/experiment/figures.js";
-import { evaluateDirectory } from "../../src/experiment/evaluations.js";
+import { type RunFigures } from "../../src/batch/sweep/figures.js";
+import { evaluateDirectory } from "../../src/batch/evaluations.js";
 import { type CommandResult, repeatUntil, freshDir, isDecided, kvtest } from "../cli/kvtest.js";
 
 const mediansOf = (figures: RunFigures["read"]): readonly number[] =>

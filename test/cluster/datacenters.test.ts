@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { listCutLinks } from "../../nemesis/schedule/grudge.js";
 import { datacenterOf, homeOfThread } from "../../src/core/datacenters.js";
-import { measureRun, type RunFigures } from "../../src/experiment/figures.js";
+import { measureRun, type RunFigures } from "../../src/batch/sweep/figures.js";
 import { runTest } from "../../src/config/run-test.js";
 import { planReference } from "../config/plan-test.js";
 

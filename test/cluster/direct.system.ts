@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { listSupportedFaults } from "../../nemesis/index.js";
 import { describeProcessSupport } from "../../src/cluster/fault-support.js";
-import { startReferenceCluster } from "../../src/reference/cluster.js";
-import { leaderConfig } from "../replica/protocol/single-node.js";
+import { startReferenceCluster } from "../../src/reference/start-cluster.js";
+import { leaderConfig } from "../reference/server/protocol/single-node.js";
 import { repeatUntil, freshDir, isDecided, kvtest, listProcesses, kvtestHere } from "../cli/kvtest.js";
 
 const nodes = ["n1", "n2"];

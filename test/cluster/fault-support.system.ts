@@ -6,8 +6,8 @@ import { describeSupport, type FaultSupport } from "../../nemesis/index.js";
 import { describeAttachedSupport, describeProcessSupport } from "../../src/cluster/fault-support.js";
 import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
 import { describeSimulatedSupport } from "../../src/reference/simulated-system.js";
-import { startReferenceCluster } from "../../src/reference/cluster.js";
-import { leaderConfig } from "../replica/protocol/single-node.js";
+import { startReferenceCluster } from "../../src/reference/start-cluster.js";
+import { leaderConfig } from "../reference/server/protocol/single-node.js";
 
 const protocol = leaderConfig({ quorumTimeoutMs: 500 });
 

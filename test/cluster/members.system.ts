@@ -7,14 +7,14 @@ import { afterEach, expect, test } from "vitest";
 import type { Fault } from "../../nemesis/fault.js";
 import { createInjector } from "../../nemesis/inject/injector.js";
 import type { InjectionResult } from "../../nemesis/system.js";
-import { startExternalCluster } from "../../src/adapter/cluster.js";
 import { Cluster } from "../../src/cluster/cluster.js";
-import type { NodeSpec } from "../../src/definition/database.js";
-import { startReferenceCluster } from "../../src/reference/cluster.js";
-import type { Json, ProtocolConfig } from "../../src/replica/protocol/wire.js";
+import type { NodeSpec } from "../../src/cluster/launch.js";
+import { startExternalCluster } from "../../src/database/start-cluster.js";
+import type { Json, ProtocolConfig } from "../../src/reference/server/protocol/wire.js";
+import { startReferenceCluster } from "../../src/reference/start-cluster.js";
 import { until } from "../cli/kvtest.js";
-import { leaderConfig, quorumConfig, raftConfig } from "../replica/protocol/single-node.js";
 import { planReference } from "../config/plan-test.js";
+import { leaderConfig, quorumConfig, raftConfig } from "../reference/server/protocol/single-node.js";
 
 const started: { cluster: Cluster; dir: string }[] = [];
 afterEach(async () => {

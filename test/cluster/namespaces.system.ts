@@ -7,8 +7,8 @@ import { expect, test } from "vitest";
 import { listSupportedFaults, createInjector, openUndoJournal, explainNoNamespaces } from "../../nemesis/index.js";
 import { readUndoJournal } from "../../nemesis/host/undo-journal.js";
 import { describeProcessSupport } from "../../src/cluster/fault-support.js";
-import { startReferenceCluster } from "../../src/reference/cluster.js";
-import { leaderConfig } from "../replica/protocol/single-node.js";
+import { startReferenceCluster } from "../../src/reference/start-cluster.js";
+import { leaderConfig } from "../reference/server/protocol/single-node.js";
 import { repeatUntil, freshDir, isDecided, kvtest, listProcesses, kvtestHere } from "../cli/kvtest.js";
 
 const unavailable = await explainNoNamespaces();

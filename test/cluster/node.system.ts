@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
-import { isReady } from "../../src/adapter/node-program.js";
+import { isReady } from "../../src/database/definition-program.js";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
 import { Guardian } from "../../src/cluster/guardian.js";
 import { createPlainHardware } from "../../src/cluster/node-hardware.js";

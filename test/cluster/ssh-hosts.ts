@@ -61,7 +61,7 @@ cat
 `;
 
 const LIST = `
-ps -ww -eo args= | grep -E '^kvtest-host|^[^ ]*node .*(kvtest-guardian|replica/main)' | cut -c1-300
+ps -ww -eo args= | grep -E '^kvtest-host|^[^ ]*node .*(kvtest-guardian|reference/server/main)' | cut -c1-300
 for pid in $(pgrep -f '^sshd.*listener'); do
   ls -d /proc/$pid/root/tmp/* 2>/dev/null
   nsenter --target=$pid --net nft list ruleset

@@ -4,12 +4,12 @@ import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { findComposeFile, listServices, translateCompose } from "../../src/adapter/compose.js";
-import type { DatabaseDefinition } from "../../src/definition/database.js";
-import { readDockerfile } from "../../src/definition/dockerfile.js";
-import { findNodeAt, resolveLaunchCommand } from "../../src/definition/nodes.js";
-import { expandVariables } from "../../src/definition/variables.js";
-import { createDatabase, type DefinedDatabase } from "../../src/adapter/database.js";
+import { findComposeFile, listServices, translateCompose } from "../../src/database/compose/compose.js";
+import type { DatabaseDefinition } from "../../src/database/definition.js";
+import { readDockerfile } from "../../src/cluster/container/dockerfile.js";
+import { findNodeAt, resolveLaunchCommand } from "../../src/cluster/node-definition.js";
+import { expandVariables } from "../../src/cluster/container/variables.js";
+import { createDatabase, type DefinedDatabase } from "../../src/database/create-database.js";
 import { normalizeOptions } from "../../src/config/options.js";
 import { planTest } from "../../src/config/plan.js";
 

@@ -3,7 +3,7 @@
 import { type GivenOptions, normalizeOptions } from "../../src/config/options.js";
 import { type PlannedTest, planTest } from "../../src/config/plan.js";
 import type { ParseResult } from "../../src/core/test-spec.js";
-import { REFERENCE, reference } from "../../src/reference/database.js";
+import { REFERENCE, reference } from "../../src/reference/reference.js";
 
 function plan(given: object, seed: number): ParseResult<PlannedTest> {
   const problems: string[] = [];

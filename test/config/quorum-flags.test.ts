@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { describeProtocol } from "../../src/reference/database.js";
-import { parseNodeConfig } from "../../src/replica/config.js";
+import { describeProtocol } from "../../src/reference/reference.js";
+import { parseNodeConfig } from "../../src/reference/server/config.js";
 import { parseConfigFile } from "../../src/run/config-file.js";
 import { listProblems, planReference } from "./plan-test.js";
 import { addHeader, planStore } from "./store-of.js";

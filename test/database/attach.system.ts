@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { readGroupState } from "../../nemesis/host/process-group.js";
-import { AttachedCluster } from "../../src/adapter/attached-cluster.js";
+import { AttachedCluster } from "../../src/database/attached-cluster.js";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
 import type { RunVerdict } from "../../checker/judge.js";
-import { findProgram } from "../../src/definition/installed-program.js";
+import { findProgram } from "../../src/cluster/installed-program.js";
 import { missingFor } from "./installed.js";
 import { type CommandResult, repeatUntil, freshDir, isDecided, kvtest, repoRoot, until } from "../cli/kvtest.js";
 

@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { findProgram } from "../../src/definition/installed-program.js";
+import { findProgram } from "../../src/cluster/installed-program.js";
 import { freshDir } from "../cli/kvtest.js";
 
 /** `programs`: names in the image, and the installed program that each of them is. */

@@ -8,9 +8,9 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Endpoint } from "../../src/core/endpoint.js";
-import { DATABASES } from "../../src/database/catalogue.js";
-import { type DatabaseClient, DefiniteError, type OperationOptions } from "../../src/definition/database-client.js";
-import { createHttpClient } from "../../src/definition/http-client.js";
+import { DATABASES } from "../../src/database/known/catalogue.js";
+import { type DatabaseClient, DefiniteError, type OperationOptions } from "../../src/database/database-client.js";
+import { createHttpClient } from "../../src/database/http/http-client.js";
 import * as fake from "./fake-servers.js";
 
 // The timeouts of the client libraries must not expire on a busy machine.

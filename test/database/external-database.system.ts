@@ -115,7 +115,7 @@ test("a sweep compares settings, and --resume does not load a database file that
 
 test("the client can be a program in any language", async () => {
   const dir = createProject();
-  cpSync(join(repoRoot, "test/suite/fixture/notebook.py"), join(dir, "notebook.py"));
+  cpSync(join(repoRoot, "test/batch/ci/fixture/notebook.py"), join(dir, "notebook.py"));
   const definition = {
     name: "notebook",
     start: { command: "python3", args: ["notebook.py", "--port", "{port}", "--data", "{data}"] },

@@ -1,7 +1,7 @@
 /** Detects whether the programs of a database are installed. */
 
-import { DATABASES } from "../../src/database/catalogue.js";
-import { findMissingPrograms } from "../../src/definition/installed-program.js";
+import { DATABASES } from "../../src/database/known/catalogue.js";
+import { findMissingPrograms } from "../../src/cluster/installed-program.js";
 import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
 
 /** True if the tests of the database must be skipped. CI has all programs, so nothing is skipped there. */

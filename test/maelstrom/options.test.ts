@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createTopology } from "../../src/maelstrom/topology.js";
 import { planTest } from "../../src/config/plan.js";
-import { createMaelstromDatabase } from "../../src/maelstrom/database.js";
+import { createMaelstromDatabase } from "../../src/maelstrom/create-database.js";
 import { translateMaelstromOptions } from "../../src/maelstrom/options.js";
 import type { Given } from "../../src/option.js";
 

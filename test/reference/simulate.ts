@@ -5,7 +5,7 @@ import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { RunnableTest } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import type { TestSpec } from "../../src/core/test-spec.js";
-import { describeClients } from "../../src/reference/database.js";
+import { describeClients } from "../../src/reference/reference.js";
 import { configureStore, type StoreConfig } from "../../src/reference/settings.js";
 import { SimulatedCluster, type SimulatedClusterOptions } from "../../src/reference/simulated-cluster.js";
 import { HistoryWriter } from "../../src/run/history-writer.js";

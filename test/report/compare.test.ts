@@ -39,7 +39,14 @@ test("every setting has the name of an option", () => {
     { mode: "gossip", set: { versioning: "counter" }, rate: "max" },
     { mode: "sequencer", set: { reads: "eventual" }, replicationDelay: "1..5", simulate: true },
   ]) {
-    const config = { ...planReference(flags).test, id: "", version: "", startedAt: "", command: "", format: 2 } as RunConfig;
+    const config = {
+      ...planReference(flags).test,
+      id: "",
+      version: "",
+      startedAt: "",
+      command: "",
+      format: 2,
+    } as RunConfig;
     const names = compareRuns({ ...LEADER, config }, { ...LEADER, config: null }).settings.map(({ name }) => name);
     expect(names.length).toBeGreaterThan(10);
     expect(names.filter((name) => name.startsWith("--") && !options.has(name.split(" ")[0]))).toEqual([]);

@@ -19,7 +19,12 @@ const SETTINGS: readonly Settings[] = [
   { ...NAIVE, workload: workloads.uniqueRegister({ keys: 20 }), target: "leader", replicationDelay: "200..400" },
   { mode: "quorum", readQuorum: 1, writeQuorum: 1, workload: "unique-register" },
   { ...ASYNCHRONOUS, readFrom: "any", workload: "list-append" },
-  { mode: "quorum", replicationDelay: "0..20", expect: ["linearizable"], workload: workloads.register({ cas: true, keys: 2 }) },
+  {
+    mode: "quorum",
+    replicationDelay: "0..20",
+    expect: ["linearizable"],
+    workload: workloads.register({ cas: true, keys: 2 }),
+  },
   { mode: "gossip", expect: ["linearizable", "converges"] },
   { isolation: "read-committed", workload: "rw-register", expect: ["serializable"] },
   { mode: "abd", bug: "abd-no-write-back", replicationDelay: "0..60" },
@@ -48,7 +53,14 @@ export async function recountRun(settings: Settings): Promise<readonly string[]>
 export async function recountSimulatedRuns(runs: number, seed: number): Promise<{ readonly [title: string]: number }> {
   const counts: { [title: string]: number } = {};
   for (let i = 0; i < runs; i++) {
-    const common = { simulate: true, nodes: 3, timeLimit: "4s", rate: 200, nemesisInterval: "1s", seed: seed + i } as const;
+    const common = {
+      simulate: true,
+      nodes: 3,
+      timeLimit: "4s",
+      rate: 200,
+      nemesisInterval: "1s",
+      seed: seed + i,
+    } as const;
     const titles = await recountRun({
       ...common,
       nemesis: FAULTS[i % FAULTS.length],

@@ -11,7 +11,7 @@ import { measurePerformance } from "../../checker/run/performance.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
 import type { Verdict } from "../../checker/verdict.js";
 import type { FaultSchedule, RunConfig } from "../../src/core/test-spec.js";
-import { describeReferenceStore } from "../../src/reference/database.js";
+import { describeReferenceStore } from "../../src/reference/reference.js";
 import { configureStore } from "../../src/reference/settings.js";
 import type { ReportInput, RunVerdict } from "../../src/report/report.js";
 import { workloads } from "../../src/workload/presets.js";

@@ -4,8 +4,8 @@ import type { History, Operation } from "../../checker/history/operation.js";
 import { readHistory } from "../../checker/history/reader.js";
 import { judgeHistory } from "../../checker/judge.js";
 import type { RecordedMessage } from "../../src/core/message.js";
-import { describeReferenceStore } from "../../src/reference/database.js";
-import type { ProtocolConfig } from "../../src/replica/protocol/wire.js";
+import { describeReferenceStore } from "../../src/reference/reference.js";
+import type { ProtocolConfig } from "../../src/reference/server/protocol/wire.js";
 import { renderReportParts } from "../../src/report/render.js";
 import type { ReportInput } from "../../src/report/report-input.js";
 import { sentenceText } from "../../src/report/sentence.js";
@@ -20,14 +20,14 @@ function configWith(protocol: ProtocolConfig): typeof CONFIG {
 }
 
 const PROTOCOL = {
-    mode: "leader",
-    leader: "n1",
-    writeQuorum: 0,
-    readFrom: "any",
-    readQuorum: 1,
-    replicationDelayMs: null,
-    quorumTimeoutMs: 500,
-  } as const;
+  mode: "leader",
+  leader: "n1",
+  writeQuorum: 0,
+  readFrom: "any",
+  readQuorum: 1,
+  replicationDelayMs: null,
+  quorumTimeoutMs: 500,
+} as const;
 
 const MS = 1e6;
 

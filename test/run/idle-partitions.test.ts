@@ -16,7 +16,10 @@ test("a partition of idle links is moved to links with traffic, so that it takes
     // Drawn as for an external database, whose topology is unknown.
     const schedule = createSchedule(planned.test, { ...planned.database.support, hub: undefined }, ".");
     if (!schedule.ok) throw new Error(schedule.problems.join("; "));
-    const { verdict, history } = await runTest({ ...planned, schedule: { format: 1, faults: schedule.value } }, { out: null });
+    const { verdict, history } = await runTest(
+      { ...planned, schedule: { format: 1, faults: schedule.value } },
+      { out: null },
+    );
     expect([seed, verdict.status, verdict.because]).toEqual([seed, "valid", expect.any(String)]);
     redrawn += history.faults.filter(({ value }) => JSON.stringify(value).includes('"redrawn"')).length;
   }

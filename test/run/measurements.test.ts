@@ -95,7 +95,8 @@ test.each([
 ])(
   "with delays of 0 to 1000 ms and default timeouts, a quorum of %i of 5 followers takes %i ms",
   async (quorum, ms) => {
-    const load = "--set workload.keys=200 --set workload.mix=write:100 --concurrency 100 --rate 80 --time-limit 10 --allow-vacuous";
+    const load =
+      "--set workload.keys=200 --set workload.mix=write:100 --concurrency 100 --rate 80 --time-limit 10 --allow-vacuous";
     const { write } = await simulate(`--nodes 6 --write-quorum ${quorum} --replication-delay 0..1000 ${load}`);
     expectWithinTenth(write.latency?.p50.ms, ms);
     expect(write).toMatchObject({ info: 0, availability: 1 });
@@ -139,7 +140,13 @@ test("default timeouts grow with the delays, and given ones do not", () => {
     const { test: planned } = planReference({ mode: "raft", ...flags });
     return { ...planned, ...storeOf(planned) };
   };
-  expect(parse({ replicationDelay: "0..1000" })).toMatchObject({ timeoutMs: 5000, protocol: { quorumTimeoutMs: 2500, electionTimeoutMs: [1500, 3000] } });
+  expect(parse({ replicationDelay: "0..1000" })).toMatchObject({
+    timeoutMs: 5000,
+    protocol: { quorumTimeoutMs: 2500, electionTimeoutMs: [1500, 3000] },
+  });
   expect(parse({ datacenters: "eu=2,us=1", wanDelay: "eu-us=1000" })).toMatchObject({ timeoutMs: 5500 });
-  expect(parse({ replicationDelay: "0..1000", timeout: "700", set: ["quorum-timeout=300"] })).toMatchObject({ timeoutMs: 700, protocol: { quorumTimeoutMs: 300 } });
+  expect(parse({ replicationDelay: "0..1000", timeout: "700", set: ["quorum-timeout=300"] })).toMatchObject({
+    timeoutMs: 700,
+    protocol: { quorumTimeoutMs: 300 },
+  });
 });

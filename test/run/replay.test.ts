@@ -27,6 +27,14 @@ test("unsupported faults are rejected before the start, with the supported ones"
     /add: the system cannot change its members; this cluster supports partition, kill, pause/,
   );
   expect(refused.stderr).toContain("after election: there are no elections, because n1 always leads");
-  const crowded = await kvtestHere(["run", "--nemesis", "partition", "--set", "partition.shapes=bridge", "--nodes", "2"]);
+  const crowded = await kvtestHere([
+    "run",
+    "--nemesis",
+    "partition",
+    "--set",
+    "partition.shapes=bridge",
+    "--nodes",
+    "2",
+  ]);
   expect([crowded.exitCode, crowded.stderr]).toEqual([254, expect.stringContaining("needs at least 3 nodes")]);
 });

@@ -4,7 +4,14 @@ import { createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
-import { type DatabaseClient, type DatabaseDefinition, DefiniteError, runTest, type Test, workloads } from "../../src/index.js";
+import {
+  type DatabaseClient,
+  type DatabaseDefinition,
+  DefiniteError,
+  runTest,
+  type Test,
+  workloads,
+} from "../../src/index.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 
 /** A node must accept connections to count as running. */
@@ -179,5 +186,7 @@ test("a workload is refused if the client lacks its methods", async () => {
   await expect(run(() => ({ write: async () => undefined }), WATCH)).rejects.toThrow(
     /requires a client with watch, which service does not have/,
   );
-  await expect(runTest({ database: "reference", ...WATCH })).rejects.toThrow(/requires a client with watch, which reference store/);
+  await expect(runTest({ database: "reference", ...WATCH })).rejects.toThrow(
+    /requires a client with watch, which reference store/,
+  );
 });

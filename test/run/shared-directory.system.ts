@@ -41,7 +41,15 @@ test("a log that is a link, a named pipe or behind a link is not read", () => {
   symlinkSync("n1.log", join(dir, "logs/n2.log"));
   execFileSync("mkfifo", [join(dir, "logs/n3.log")]);
   symlinkSync(join(dir, "logs"), join(linked, "logs"));
-  const database = { name: "x", version: null, isBuiltIn: false, settings: {}, description: [], logs: "failures", hasOwnClient: false } as const;
+  const database = {
+    name: "x",
+    version: null,
+    isBuiltIn: false,
+    settings: {},
+    description: [],
+    logs: "failures",
+    hasOwnClient: false,
+  } as const;
   const config = { nodes: ["n1", "n2", "n3"], database };
   expect(readNodeLogs(dir, config)).toEqual([{ node: "n1", text: "panic: own", isComplete: false }]);
   expect(readNodeLogs(linked, config)).toEqual([]);

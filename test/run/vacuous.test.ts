@@ -12,7 +12,7 @@ import { type Fault, FAULT_KINDS, type System } from "../../nemesis/index.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import type { TestCluster } from "../../src/core/test-cluster.js";
 import type { FaultSchedule } from "../../src/core/test-spec.js";
-import { describeClients } from "../../src/reference/database.js";
+import { describeClients } from "../../src/reference/reference.js";
 import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
 import { HistoryWriter } from "../../src/run/history-writer.js";
 import { createJudgeOptions } from "../../src/run/judge-options.js";

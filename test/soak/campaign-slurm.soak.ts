@@ -9,7 +9,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync }
 import { dirname, join } from "node:path";
 import { execa } from "execa";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { CampaignReport } from "../../src/experiment/campaign-report.js";
+import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, listProcesses, program, repoRoot, until } from "../cli/kvtest.js";
 
 /** Prints "up", and ends with standard input. */
@@ -104,7 +104,7 @@ async function startSlurm() {
 
 /** The Slurm script of the documentation, for four tasks instead of sixteen. */
 function readScript(): string {
-  const page = readFileSync(join(repoRoot, "src/experiment/README.md"), "utf8");
+  const page = readFileSync(join(repoRoot, "src/batch/README.md"), "utf8");
   const [, script] = /```sh\n(#!\/bin\/sh\n#SBATCH.*?)```/s.exec(page) ?? [];
   if (script === undefined) throw new Error("no Slurm script in the documentation");
   return script.replaceAll("16", "4").replace("0-15", "0-3");

@@ -1,8 +1,8 @@
 /** The promises of every protocol mode, over many seeds: `npm run soak -- conformance`. */
 
 import { expect, test } from "vitest";
-import { PROMISES } from "../replica/modes.js";
-import { firstWithout } from "../replica/protocol/simulated.js";
+import { PROMISES } from "../reference/server/modes.js";
+import { firstWithout } from "../reference/server/protocol/simulated.js";
 
 for (const { mode, simulated, properties } of PROMISES) {
   test(`${mode}, 500 seeds: ${Object.keys(properties).join(", ")}`, async () => {

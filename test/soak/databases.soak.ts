@@ -6,7 +6,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { DATABASES } from "../../src/database/catalogue.js";
+import { DATABASES } from "../../src/database/known/catalogue.js";
 import { repeatUntil, isInvalid, isDecided, repoRoot } from "../cli/kvtest.js";
 import { missingFor } from "../database/installed.js";
 import { runDatabase } from "../database/run-database.js";
@@ -15,9 +15,7 @@ const readme = join(repoRoot, "src/database/README.md");
 const HEAD = "| command | version | result | s |\n| --- | --- | --- | ---: |\n";
 
 const commandOf = (name: string, flags: string): string => `\`kvtest run ${`--db ${name} ${flags}`.trim()}\``;
-const ORDER = [...DATABASES].flatMap(([name, { results }]) =>
-  results.map((one) => commandOf(name, one.flags)),
-);
+const ORDER = [...DATABASES].flatMap(([name, { results }]) => results.map((one) => commandOf(name, one.flags)));
 
 /** Replaces the row of the command, or adds it. */
 function updateTable(command: string, cells: readonly string[]): void {

@@ -31,7 +31,7 @@ interface ProjectOptions {
 /** Creates a suite with one test of notebook.py on one node. */
 function project({ hardware, flags = [], run }: ProjectOptions): string {
   const dir = freshDir();
-  copyFileSync(join(repoRoot, "test/suite/fixture/notebook.py"), join(dir, "notebook.py"));
+  copyFileSync(join(repoRoot, "test/batch/ci/fixture/notebook.py"), join(dir, "notebook.py"));
   const database = {
     name: "notebook",
     start: { command: "python3", args: ["notebook.py", "--port", "{port}", "--data", "{data}", ...flags] },

@@ -1,6 +1,6 @@
 /**
  * Compares what every configuration of the reference store promises with many runs, and prints the table of
- * `src/replica/README.md`. Simulated unless REAL=1. SEEDS: runs per configuration and fault. ROW: part of the names to test.
+ * `src/reference/server/README.md`. Simulated unless REAL=1. SEEDS: runs per configuration and fault. ROW: part of the names to test.
  */
 
 import { rmSync } from "node:fs";
@@ -8,13 +8,13 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/index.js";
 import { formatOptions } from "../../src/config/options.js";
-import { toOptions } from "../../src/experiment/settings.js";
+import { toOptions } from "../../src/batch/sweep/settings.js";
 import { MATRIX_FAULTS } from "../../src/reference/modes/claims.js";
 import { readHistoryFile } from "../../src/run/history-file.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
-import { findProperties, isAnyViolated, type MatrixOutcome } from "../replica/matrix/outcome.js";
-import { COMMON_FLAGS, MATRIX_ROWS, toSetting } from "../replica/matrix/rows.js";
-import { buildMatrix, formatMatrixMarkdown } from "../replica/matrix/table.js";
+import { findProperties, isAnyViolated, type MatrixOutcome } from "../reference/server/matrix/outcome.js";
+import { COMMON_FLAGS, MATRIX_ROWS, toSetting } from "../reference/server/matrix/rows.js";
+import { buildMatrix, formatMatrixMarkdown } from "../reference/server/matrix/table.js";
 
 const { REAL, SEEDS = "3", ROW = "" } = process.env;
 const [simulated, seeds] = [REAL !== "1", Number(SEEDS)];
@@ -27,7 +27,14 @@ test("no configuration violates what it promises", { timeout: 6 * 3_600_000 }, a
   for (const [setting, { row, fault }] of cells.entries())
     for (let repeat = 0; repeat < seeds; repeat++) {
       const flags = { ...COMMON_FLAGS, timeLimit: "2", ...toSetting(row, fault), seed: String(1 + repeat) };
-      const ended = await kvtestHere(["run", ...formatOptions(toOptions(flags)), "--out", out, ...(simulated ? ["--simulate"] : []), "--json"]);
+      const ended = await kvtestHere([
+        "run",
+        ...formatOptions(toOptions(flags)),
+        "--out",
+        out,
+        ...(simulated ? ["--simulate"] : []),
+        "--json",
+      ]);
       expect(ended.exitCode, ended.stderr).toBeLessThanOrEqual(2);
       const { dir, ...verdict } = JSON.parse(ended.stdout) as RunVerdict & { readonly dir: string };
       const read = await readHistoryFile(join(dir, "history.jsonl"), { allowTruncatedTail: false });

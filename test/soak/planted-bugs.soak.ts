@@ -2,8 +2,8 @@
 
 import { rmSync } from "node:fs";
 import { afterAll, expect, test } from "vitest";
-import type { CampaignReport } from "../../src/experiment/campaign-report.js";
-import { PLANTED_BUGS } from "../../src/replica/protocol/planted-bugs.js";
+import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
+import { PLANTED_BUGS } from "../../src/reference/server/protocol/planted-bugs.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 
 /** For each bug. A count of runs gives the same result on every machine, and these take about a minute of processor time. */

@@ -9,7 +9,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import type { CampaignReport } from "../../src/experiment/campaign-report.js";
+import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, repoRoot } from "../cli/kvtest.js";
 import { install, type Version } from "./versions.js";
 

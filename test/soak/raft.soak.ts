@@ -2,12 +2,12 @@
 
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { huntBug, createBugHunt, huntWithSeed, withoutBug } from "../replica/hunt/hunt.js";
-import { PLANTED_BUGS } from "../../src/replica/protocol/planted-bugs.js";
+import { huntBug, createBugHunt, huntWithSeed, withoutBug } from "../reference/server/hunt/hunt.js";
+import { PLANTED_BUGS } from "../../src/reference/server/protocol/planted-bugs.js";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
-import { killAll } from "../replica/kill-all.js";
-import { raftConfig } from "../replica/protocol/single-node.js";
-import { RealCluster } from "../replica/real-node.js";
+import { killAll } from "../reference/server/kill-all.js";
+import { raftConfig } from "../reference/server/protocol/single-node.js";
+import { RealCluster } from "../reference/server/real-node.js";
 
 for (const bug of PLANTED_BUGS.filter(({ mode }) => mode === "raft" || mode === "leader")) {
   test(`${bug.name} is found within 2,000 seeds, and the correct protocol is never invalid in 200`, async () => {

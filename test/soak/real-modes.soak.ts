@@ -35,7 +35,16 @@ test("eventual reads in sequencer mode are not linearizable, but the replicas co
 });
 
 // A limited number of writes per key, because later writes would hide that the replicas diverged.
-const GOSSIP = ["--mode", "gossip", "--workload", "unique-register", "--set", "workload.ops-per-key=20", "--expect", "converges"];
+const GOSSIP = [
+  "--mode",
+  "gossip",
+  "--workload",
+  "unique-register",
+  "--set",
+  "workload.ops-per-key=20",
+  "--expect",
+  "converges",
+];
 
 test("gossip with timestamps and anti-entropy converges", async () => {
   const verdict = await runUntil(isDecided, ...GOSSIP, "--set", "versioning=timestamp", "--set", "anti-entropy=200");

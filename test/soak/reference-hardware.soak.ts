@@ -7,7 +7,7 @@ import type { DiskFailure } from "../../nemesis/faults/disk.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { type Injector, createInjector } from "../../nemesis/inject/injector.js";
 import type { InjectionResult } from "../../nemesis/system.js";
-import { type ReferenceCluster, startReferenceCluster } from "../../src/reference/cluster.js";
+import { type ReferenceCluster, startReferenceCluster } from "../../src/reference/start-cluster.js";
 
 const started: { cluster: ReferenceCluster; dir: string }[] = [];
 afterEach(async () => {

@@ -1,6 +1,6 @@
 /** Every scenario has its expected result, and the documentation shows its output. `UPDATE=1` writes it. */
 
-import { SCENARIOS } from "../../src/shell/scenarios.js";
-import { testOutput } from "../shell/scenario-output.js";
+import { SCENARIOS } from "../../src/reference/shell/scenarios.js";
+import { testOutput } from "../reference/shell/scenario-output.js";
 
 testOutput(SCENARIOS);

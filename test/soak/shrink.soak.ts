@@ -24,7 +24,7 @@ test.skipIf(!hasPython)(
   "a run of an external database is shrunk with its suite, and the suite reproduces the smallest test",
   async () => {
     const dir = freshDir();
-    copyFileSync(join(repoRoot, "test/suite/fixture/store.py"), join(dir, "store.py"));
+    copyFileSync(join(repoRoot, "test/batch/ci/fixture/store.py"), join(dir, "store.py"));
     const args = [
       "store.py",
       "--local-reads",

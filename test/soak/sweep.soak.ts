@@ -3,13 +3,22 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { SweepReport } from "../../src/experiment/recommendation.js";
+import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };
 
 const QUORUMS = ["sweep", "--mode", "quorum", "--nodes", "3", "--read-quorum", "1..2", "--write-quorum", "1..2"];
-const CALM = ["--set", "read-repair=off", "--replication-delay", "0..100", "--set", "workload.keys=20", "--rate", "300"];
+const CALM = [
+  "--set",
+  "read-repair=off",
+  "--replication-delay",
+  "0..100",
+  "--set",
+  "workload.keys=20",
+  "--rate",
+  "300",
+];
 
 test.each([
   ["quorum", /^Use R=2 W=2$/],

@@ -5,7 +5,9 @@ import { type RunVerdict, checkerForWorkload } from "../../checker/judge.js";
 import { WORKLOADS } from "../../src/workload/presets.js";
 import { repeatUntil, freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
 
-const TRANSACTIONAL = [...WORKLOADS.values()].map((preset) => preset()).flatMap(({ mapping, check }) => (mapping && check ? check.name : []));
+const TRANSACTIONAL = [...WORKLOADS.values()]
+  .map((preset) => preset())
+  .flatMap(({ mapping, check }) => (mapping && check ? check.name : []));
 
 type RunResult = readonly [exitCode: number | undefined, because: string, witness: readonly number[]];
 

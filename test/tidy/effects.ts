@@ -5,7 +5,7 @@ import { PURE } from "./imports.js";
 import { isCode, isIn, lineOf, type Rule, type Source, syntaxOf, walk } from "./source.js";
 
 /** Except for src/cli, these are separate programs, whose output kvtest reads. */
-const MAY_PRINT: readonly string[] = ["src/cli", "src/replica/main", "src/cluster/host-agent"];
+const MAY_PRINT: readonly string[] = ["src/cli", "src/reference/server/main", "src/cluster/host-agent"];
 const PRINTING = /^console\.|^process\.(stdout|stderr)$/;
 
 /** Only src/cli prints. Other code returns values. */
@@ -15,7 +15,7 @@ export const prints: Rule = (source) =>
     : [];
 
 /** Code that gets the time and random numbers as arguments. */
-const TIMELESS: readonly string[] = [...PURE, "src/config"];
+const TIMELESS: readonly string[] = [...PURE, "src/workload", "src/config"];
 const CLOCKS = /^(Date\.now|performance\.now|process\.hrtime|Math\.random|crypto\.\w+)$/;
 
 export const clocks: Rule = (source) =>

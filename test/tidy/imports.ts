@@ -4,45 +4,42 @@ import { posix } from "node:path";
 import ts from "typescript-api";
 import { isCode, isIn, type Rule, type Source, syntaxOf, walk } from "./source.js";
 
-const REPLICA_CORES = ["src/replica/protocol", "src/replica/quorum", "src/replica/raft", "src/replica/create-core"];
+/** The nodes of the reference store: a program of its own. */
+const SERVER = "src/reference/server";
+/** Its protocols, which the simulator runs too. */
+const CORES = ["protocol", "quorum", "raft", "create-core"].map((name) => `${SERVER}/${name}`);
 
 /** A part may import itself and parts on lower levels. */
 const LEVELS: readonly (readonly string[])[] = [
   ["checker/base"],
-  ["checker", "nemesis", ...REPLICA_CORES],
+  ["checker", "nemesis", "src/option"],
   ["src/workload"],
   ["src/core"],
-  ["src/definition"],
-  ["src/config", "src/database"],
   ["src/cluster", "src/report"],
   ["src/run"],
-  ["src/adapter", "src/maelstrom", "src/reference"],
-  ["src/spec"],
-  ["src/check", "src/doctor"],
-  ["src/experiment", "src/init", "src/shell", "src/suite"],
+  ["src/database", "src/maelstrom", "src/reference"],
+  ["src/config"],
+  ["src/batch", "src/setup"],
   ["src/build", "src/cli", "src/index", "src/vitest"],
 ];
 
 /** Parts that may import less than their level allows. */
 const ONLY: { readonly [part: string]: readonly string[] } = {
-  "src/workload": ["checker/base", "checker"],
-  "src/replica": ["checker/base", ...REPLICA_CORES],
-  "src/replica/create-core": ["checker/base", ...REPLICA_CORES],
-  "src/replica/quorum": ["checker/base", "src/replica/protocol"],
-  "src/replica/raft": ["checker/base", "src/replica/protocol"],
-  "src/replica/protocol": ["checker/base"],
+  "src/workload": ["checker/base", "checker", "src/option"],
+  [SERVER]: ["checker/base", ...CORES],
+  [`${SERVER}/create-core`]: ["checker/base", ...CORES],
+  [`${SERVER}/quorum`]: ["checker/base", `${SERVER}/protocol`],
+  [`${SERVER}/raft`]: ["checker/base", `${SERVER}/protocol`],
+  [`${SERVER}/protocol`]: ["checker/base"],
   // Bundled for browsers, so it must not import the harness.
   "src/report/page": ["checker/base", "checker", "src/report"],
 };
 
-/** These work for any database, so they import none. */
-const GENERAL = ["src/core", "src/run", "src/cluster", "src/report"];
-const DATABASES = ["src/replica", "src/reference", "src/database", "src/adapter", "src/maelstrom"];
-const isOfDatabase = (path: string): boolean =>
-  DATABASES.some((part) => isIn(path, part)) || /^src\/config\/.*\b(modes?|mode-claims|protocol-flags)\.ts$/.test(path);
+/** Modules with a single importer outside the tests. */
+const PRIVATE: { readonly [path: string]: string } = { "src/run/run.ts": "src/config/run-test.ts" };
 
 /** Parts without Node and packages, which also run in browsers. */
-export const PURE: readonly string[] = ["checker/base", "checker", "src/workload", ...REPLICA_CORES];
+export const PURE: readonly string[] = ["checker/base", "checker", ...CORES];
 
 /** Parts that are bundled for browsers: packages, but no Node. */
 const BROWSER: readonly string[] = ["src/report/page"];
@@ -51,7 +48,8 @@ const BROWSER: readonly string[] = ["src/report/page"];
 const PARTS = [...LEVELS.flat(), ...Object.keys(ONLY)].toSorted((a, b) => b.length - a.length);
 
 const partOf = (path: string): string | null => PARTS.find((part) => isIn(path, part)) ?? null;
-const levelOf = (part: string): number => LEVELS.findIndex((level) => level.includes(part));
+/** A part inside a part with a level has the same level. */
+const levelOf = (path: string): number => LEVELS.findIndex((level) => level.some((part) => isIn(path, part)));
 
 /** All imported modules: import, export from, import(), and import("...") in types. */
 function importsOf(source: Source): readonly string[] {
@@ -89,10 +87,10 @@ function external(from: string, name: string): string | null {
 
 function relative(from: string, name: string): string | null {
   const to = posix.join(posix.dirname(from), name).replace(/\.js$/, ".ts");
-  if (to === "src/replica/main.ts") return "a separate program: spawned, never imported";
+  if (to === `${SERVER}/main.ts`) return "a separate program: spawned, never imported";
   if (from.startsWith("test/")) return null;
   if (to.startsWith("test/")) return "a test";
-  if (GENERAL.some((part) => isIn(from, part)) && isOfDatabase(to)) return "it belongs to one database";
+  if (Object.hasOwn(PRIVATE, to) && PRIVATE[to] !== from) return `only ${PRIVATE[to]} does`;
   const [importer, imported] = [partOf(from), partOf(to)];
   if (importer === null) return from.startsWith("src/") ? "this part has no level" : null;
   if (imported === null)
@@ -100,12 +98,11 @@ function relative(from: string, name: string): string | null {
   if (importer === imported) return null;
   const only = ONLY[importer];
   if (only !== undefined) return only.includes(imported) ? null : `${importer} may import only ${only.join(", ")}`;
-  if (imported === "src/replica") return "the replica is another program";
-  // A part inside a part with a level has the same level.
-  const level = levelOf(LEVELS.flat().find((part) => isIn(to, part)) ?? imported);
-  const own = levelOf(importer);
-  const inside = isIn(imported, importer);
-  return inside || level < own ? null : `${importer} is on level ${own}, ${imported} on level ${level}`;
+  if (imported === SERVER) return "the replica is another program";
+  const [own, level] = [levelOf(from), levelOf(to)];
+  return isIn(imported, importer) || level < own
+    ? null
+    : `${importer} is on level ${own}, ${imported} on level ${level}`;
 }
 
 /** Imported packages must be declared in package.json, those of shipped code in `dependencies`. */

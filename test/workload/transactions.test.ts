@@ -15,8 +15,13 @@ import { rounds } from "../rounds.js";
 import { simulateHistory, simulateGenerator, type SimulatedStore } from "./simulate-generator.js";
 import { transactionalStore, type TxnAnomaly } from "./transactional-store.js";
 
-const configOf = ({ workload, ...options }: { readonly workload: string; readonly [option: string]: string }): Workload =>
-  WORKLOADS.get(workload)!(options);
+const configOf = ({
+  workload,
+  ...options
+}: {
+  readonly workload: string;
+  readonly [option: string]: string;
+}): Workload => WORKLOADS.get(workload)!(options);
 
 /** With the defaults of a run. */
 const startWorkload = ({ generator, final, mapping, keysOf }: Workload, parameters: WorkloadParameters) => ({
@@ -56,7 +61,9 @@ const checkEvents = (config: Workload, history: readonly OpEvent[]) =>
   checkWorkload(pairEvents(history), config.check!);
 
 const invoked = (history: readonly OpEvent[]) => history.filter(({ type }) => type === "invoke");
-const transactional = [...WORKLOADS].flatMap(([name, preset]) => (isRegister(preset()) || preset().methods ? [] : name));
+const transactional = [...WORKLOADS].flatMap(([name, preset]) =>
+  isRegister(preset()) || preset().methods ? [] : name,
+);
 
 for (const name of transactional) {
   test(`${name}: an atomic store is valid, even if replies are lost`, () => {
@@ -247,8 +254,6 @@ test("total-queue keeps so many elements waiting that a few lost replies cannot 
 test("all workloads need transactions, except for registers and those with methods of their own", () => {
   for (const workload of WORKLOADS.keys()) {
     const config = configOf({ workload });
-    expect(startWorkload(config, { seed: 1, concurrency: 2 }).mapping === null).toBe(
-      !transactional.includes(workload),
-    );
+    expect(startWorkload(config, { seed: 1, concurrency: 2 }).mapping === null).toBe(!transactional.includes(workload));
   }
 });

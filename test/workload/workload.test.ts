@@ -16,12 +16,8 @@ function create(name: RegisterName, options: RegisterOptions = {}, seed = 1, con
   const parameters = { seed, concurrency };
   return { main: generator!(parameters), final: (keys: readonly string[]) => final!(keys, parameters) };
 }
-const run = (
-  name: RegisterName,
-  store: SimulatedStore,
-  options: RegisterOptions = {},
-  opsMax = 4_000,
-) => simulateHistory(create(name, options).main, store, { concurrency: 10, opsMax });
+const run = (name: RegisterName, store: SimulatedStore, options: RegisterOptions = {}, opsMax = 4_000) =>
+  simulateHistory(create(name, options).main, store, { concurrency: 10, opsMax });
 const lossy = (seed = 1) => atomicRegisters({ seed, lost: 0.05 });
 
 const invoked = (events: readonly OpEvent[]) => events.filter(({ type }) => type === "invoke");

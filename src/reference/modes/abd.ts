@@ -1,7 +1,7 @@
 /** ABD mode: an atomic register over majorities, without a leader. */
 
 import { guaranteeAll } from "../../core/guarantees.js";
-import type { AbdConfig } from "../../replica/protocol/wire.js";
+import type { AbdConfig } from "../server/protocol/wire.js";
 import { EVERYTHING } from "./claims.js";
 import type { Mode } from "./mode.js";
 

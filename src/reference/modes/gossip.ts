@@ -2,7 +2,7 @@
 
 import { formatDuration } from "../../../checker/base/text.js";
 import { choice, option } from "../../option.js";
-import type { GossipConfig } from "../../replica/protocol/wire.js";
+import type { GossipConfig } from "../server/protocol/wire.js";
 import { MATRIX_FAULTS, EVENTUAL, UNLESS_LOST } from "./claims.js";
 import { type Mode, type ModeInput, INTERVAL, readModeSettings } from "./mode.js";
 

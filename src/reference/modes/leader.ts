@@ -4,7 +4,7 @@ import { majorityOf } from "../../../checker/base/quorum.js";
 import { formatCount } from "../../../checker/base/text.js";
 import type { Guarantees } from "../../core/guarantees.js";
 import { choice, integer, option, readOptions } from "../../option.js";
-import type { Failover, LeaderConfig } from "../../replica/protocol/wire.js";
+import type { Failover, LeaderConfig } from "../server/protocol/wire.js";
 import { EVENTUAL, EVERYTHING, ONE_KEY } from "./claims.js";
 import {
   type Mode,

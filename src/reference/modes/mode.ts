@@ -6,7 +6,7 @@ import type { Choices, Tolerance } from "../../core/database.js";
 import type { DatacenterConfig } from "../../core/datacenters.js";
 import type { Guarantees } from "../../core/guarantees.js";
 import { choice, duration, type Options, orWord, type Given, text, option, readOptions } from "../../option.js";
-import type { NodeName, LeaderConfig, ProtocolConfig } from "../../replica/protocol/wire.js";
+import type { NodeName, LeaderConfig, ProtocolConfig } from "../server/protocol/wire.js";
 import type { ModeClaim } from "./claims.js";
 
 /** Method syntax, so that the record of one mode is assignable to `Mode`. `modeOf` returns the record that fits. */

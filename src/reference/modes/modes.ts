@@ -1,6 +1,6 @@
 /** All protocol modes of the reference store. */
 
-import type { ProtocolConfig } from "../../replica/protocol/wire.js";
+import type { ProtocolConfig } from "../server/protocol/wire.js";
 import { ABD_MODE } from "./abd.js";
 import { GOSSIP_MODE } from "./gossip.js";
 import { LEADER_MODE } from "./leader.js";

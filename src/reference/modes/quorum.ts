@@ -3,7 +3,7 @@
 import { formatDuration, toKebabCase, invalidValue } from "../../../checker/base/text.js";
 import type { Guarantees } from "../../core/guarantees.js";
 import { choice, integer, ON_OFF, orWord, option, type Given } from "../../option.js";
-import type { QuorumConfig } from "../../replica/protocol/wire.js";
+import type { QuorumConfig } from "../server/protocol/wire.js";
 import { MATRIX_FAULTS, EVENTUAL, ONE_KEY, UNLESS_LOST } from "./claims.js";
 import {
   type Mode,

@@ -3,7 +3,7 @@
 import { formatCount, formatNumber, invalidValue } from "../../../checker/base/text.js";
 import { guaranteeAll } from "../../core/guarantees.js";
 import { option, choice, orWord, decimal, timeRange, duration, ON_OFF, integer } from "../../option.js";
-import type { RaftConfig } from "../../replica/protocol/wire.js";
+import type { RaftConfig } from "../server/protocol/wire.js";
 import { EVERYTHING } from "./claims.js";
 import { type Mode, type ModeInput, readModeSettings } from "./mode.js";
 

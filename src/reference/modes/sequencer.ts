@@ -2,7 +2,7 @@
 
 import { guaranteeAll } from "../../core/guarantees.js";
 import { choice, option } from "../../option.js";
-import type { SequencerConfig } from "../../replica/protocol/wire.js";
+import type { SequencerConfig } from "../server/protocol/wire.js";
 import { EVENTUAL, EVERYTHING } from "./claims.js";
 import { type Mode, type ModeInput, parseReplicaQuorums, readModeSettings, scaleQuorums } from "./mode.js";
 

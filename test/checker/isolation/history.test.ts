@@ -6,7 +6,12 @@ import type { HistoryEvent, Json } from "../../../checker/history/event.js";
 import type { Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { HistoryReader, readHistory } from "../../../checker/history/reader.js";
-import { type TxnHistory, TYPE_NAMES, txnValue, type TransactionWorkload } from "../../../checker/history/transaction-columns.js";
+import {
+  type TxnHistory,
+  TYPE_NAMES,
+  txnValue,
+  type TransactionWorkload,
+} from "../../../checker/history/transaction-columns.js";
 import { fromOperations } from "../../../checker/history/transactions.js";
 import { rounds } from "../../rounds.js";
 import { Draws } from "./random.js";

@@ -3,7 +3,22 @@ import { expect, test } from "vitest";
 import { majorityOf } from "../../../checker/base/quorum.js";
 import { draw } from "../../../checker/base/random.js";
 import { createDraw, shuffle } from "../../../nemesis/schedule/draw.js";
-import { type Grudge, PARTITION_SHAPES, aimAtTraffic, bridge, completeGrudge, listCutLinks, drawGrudge, invertGrudge, isolate, majoritiesRing, minorityOf, minorityThirdOf, NODES_MIN, DEFAULT_SHAPES } from "../../../nemesis/schedule/grudge.js";
+import {
+  type Grudge,
+  PARTITION_SHAPES,
+  aimAtTraffic,
+  bridge,
+  completeGrudge,
+  listCutLinks,
+  drawGrudge,
+  invertGrudge,
+  isolate,
+  majoritiesRing,
+  minorityOf,
+  minorityThirdOf,
+  NODES_MIN,
+  DEFAULT_SHAPES,
+} from "../../../nemesis/schedule/grudge.js";
 import { CLIENTS } from "../../../nemesis/system.js";
 import { chooseSeed, rounds } from "../../rounds.js";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
-import { describeProtocol } from "../../../src/reference/database.js";
+import { describeProtocol } from "../../../src/reference/reference.js";
 import { describeRecordedFault, describeFault, describeRecord } from "../../../src/report/fault-text.js";
 import {
   truncate,

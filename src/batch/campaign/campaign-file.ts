@@ -1,0 +1,219 @@
+/**
+ * The file of one shard of a campaign: a header, then a line for each finished block of runs. It is only appended to, so a
+ * shard that was killed loses its last block at most, and continues from its own file. Each line has a checksum that covers
+ * the one before, so a line that was changed or lost is noticed.
+ */
+
+import { createHash } from "node:crypto";
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, truncateSync } from "node:fs";
+import { dirname, join } from "node:path";
+import * as z from "zod";
+import { parseJson } from "../../../checker/base/json.js";
+import { programStateSchema } from "./program-state.js";
+import { exercised, violation } from "./run-outcome.js";
+
+export const SHARDS_MAX = 100_000;
+
+/** Shard `index` (from 0) of `count`. */
+export interface Shard {
+  readonly index: number;
+  readonly count: number;
+}
+
+const countSchema = z.int().nonnegative();
+
+const headerSchema = z.object({
+  format: z.literal(4),
+  kind: z.literal("shard"),
+  version: z.string(),
+  program: programStateSchema,
+  startedAt: z.string(),
+  shard: z.object({ index: countSchema, count: z.int().positive().max(SHARDS_MAX) }),
+  /** Seed number j of the campaign is `seed` + j. It belongs to shard j modulo the number of shards. */
+  seed: countSchema,
+  tests: z
+    .array(
+      z.object({
+        name: z.string(),
+        /** "invalid": the test documents a known bug. */
+        expected: z.enum(["valid", "invalid"]),
+        simulated: z.boolean(),
+        /** Whether each seed draws the options that `command` does not have. */
+        drawn: z.boolean(),
+        /** What the commands of all its runs have in common. */
+        command: z.string(),
+      }),
+    )
+    .min(1),
+});
+export type CampaignHeader = Readonly<z.output<typeof headerSchema>>;
+
+const failureSchema = violation.extend({
+  seed: countSchema,
+  /** Repeats the run. */
+  command: z.string(),
+  costMs: z.number(),
+  /** From the start of its shard to the end of the run. */
+  foundAfterMs: z.number(),
+  /** The folder of a real run that was kept, relative to the file; null: none. */
+  dir: z
+    .string()
+    .regex(/^runs\/[\w+][\w.+-]*$/)
+    .nullable(),
+});
+export type CampaignFailure = Readonly<z.output<typeof failureSchema>>;
+
+/** Consecutive seeds of one shard, run with one test. */
+const blockSchema = z.object({
+  kind: z.literal("block"),
+  /** Index in the header. */
+  test: countSchema,
+  /** Number of the first seed within the shard. */
+  first: countSchema,
+  runs: countSchema,
+  valid: countSchema,
+  invalid: countSchema,
+  /** Runs that prove nothing, because a fault had no effect or no operation succeeded. */
+  vacuous: countSchema,
+  /** Other runs without a verdict, for example after the budget of a check. */
+  unknown: countSchema,
+  /** Runs that ended without a result, and the reason of the first one. */
+  failed: countSchema,
+  error: z.string().nullable(),
+  /** Processor time of simulated runs, duration of real ones. */
+  costMs: z.number(),
+  tookMs: z.number(),
+  exercised,
+  /** The reason and the command of the first run without a verdict. */
+  inconclusive: z.object({ because: z.string(), command: z.string() }).nullable(),
+  /** Number of runs with each kind of failure, by its title. */
+  refuted: z.record(z.string(), countSchema),
+  /** The first and the quickest failures of each kind. */
+  failures: z.array(failureSchema),
+});
+export type CampaignBlock = Readonly<z.output<typeof blockSchema>>;
+
+/** The first drawn test with a kind of failure was run again: `recurred` of `runs` had a failure of the same checker. */
+const repeatSchema = z.object({
+  kind: z.literal("repeat"),
+  test: countSchema,
+  title: z.string(),
+  seed: countSchema,
+  runs: countSchema,
+  recurred: countSchema,
+  tookMs: z.number(),
+});
+export type RepeatedFailure = Readonly<z.output<typeof repeatSchema>>;
+
+/** A failure of an earlier campaign, as in `failures.jsonl`. */
+export const knownFailureSchema = z.object({
+  test: z.string(),
+  checker: z.string(),
+  seed: countSchema,
+  commit: z.string().nullable(),
+});
+export type KnownFailure = Readonly<z.output<typeof knownFailureSchema>>;
+
+/** `status`: of the repeated run; unknown also if it could not be run. */
+const recheckSchema = knownFailureSchema.extend({
+  kind: z.literal("known"),
+  status: z.enum(["valid", "invalid", "unknown"]),
+});
+export type RecheckedFailure = Readonly<z.output<typeof recheckSchema>>;
+
+/** When to stop. A shard that continues from its file counts what it has done before. */
+const budgetSchema = z.object({
+  /** Time of each shard. */
+  forMs: z.number().nullable(),
+  /** Runs of each test, in all shards together. */
+  runs: countSchema.nullable(),
+});
+export type CampaignBudget = Readonly<z.output<typeof budgetSchema>>;
+
+/** Written whenever a shard starts or continues. `unknownMax`: the share of the runs of a test that may prove nothing. */
+const beginSchema = z.object({ kind: z.literal("begin"), budget: budgetSchema, unknownMax: z.number().min(0).max(1) });
+/** The budget is used up or `--fail-fast` ended the shard, and the program is still the same. */
+const endSchema = z.object({ kind: z.literal("end") });
+
+const lineSchema = z.discriminatedUnion("kind", [
+  headerSchema,
+  beginSchema,
+  blockSchema,
+  repeatSchema,
+  recheckSchema,
+  endSchema,
+]);
+type Line = z.output<typeof lineSchema>;
+
+export interface ShardFile {
+  readonly file: string;
+  readonly header: CampaignHeader;
+  readonly blocks: readonly CampaignBlock[];
+  readonly repeats: readonly RepeatedFailure[];
+  readonly known: readonly RecheckedFailure[];
+  /** What the shard was last asked to do; null: it never began. */
+  readonly goal: Omit<z.output<typeof beginSchema>, "kind"> | null;
+  readonly isFinished: boolean;
+  /** Numbers of the lines that are not as they were written, or follow a lost one. */
+  readonly damaged: readonly number[];
+}
+
+export const shardFileName = ({ index, count }: Shard): string => `results-${index + 1}-of-${count}.jsonl`;
+const SHARD_FILE = /^results-\d+-of-\d+\.jsonl$/;
+
+const checksum = (previous: string, json: string): string =>
+  createHash("sha256").update(previous).update(json).digest("hex").slice(0, 16);
+
+function splitLine(text: string): { readonly json: string; readonly sum: string } {
+  const [, start, sum = ""] = /^(.*),"sum":"(\w+)"}\r?$/s.exec(text) ?? [];
+  return { json: start === undefined ? text : `${start}}`, sum };
+}
+
+/** Returns a function that appends a line. Half a line, as a killed shard may have left, is removed first. */
+export function openShardFile(file: string): (line: Line) => void {
+  mkdirSync(dirname(file), { recursive: true });
+  const bytes = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
+  const length = bytes.lastIndexOf("\n") + 1;
+  if (length < bytes.length) truncateSync(file, length);
+  let { sum } = splitLine(bytes.toString("utf8", 0, length).split("\n").at(-2) ?? "");
+  return (line) => {
+    const json = JSON.stringify(line);
+    sum = checksum(sum, json);
+    appendFileSync(file, `${json.slice(0, -1)},"sum":"${sum}"}\n`);
+  };
+}
+
+/** Returns a problem if the file has no valid header. */
+export function readShardFile(file: string): ShardFile | { readonly problem: string } {
+  const texts = readFileSync(file, "utf8").split("\n");
+  const isTorn = texts.pop() !== "";
+  const split = texts.map(splitLine);
+  const lines = split.map(({ json, sum }, i) =>
+    sum === checksum(split[i - 1]?.sum ?? "", json) ? lineSchema.safeParse(parseJson(json)).data : undefined,
+  );
+  const [header] = lines;
+  if (header?.kind !== "shard") return { problem: `${file}: no valid header of a campaign` };
+  return {
+    file,
+    header,
+    blocks: lines.filter((line) => line?.kind === "block"),
+    repeats: lines.filter((line) => line?.kind === "repeat"),
+    known: lines.filter((line) => line?.kind === "known"),
+    goal: lines.findLast((line) => line?.kind === "begin") ?? null,
+    isFinished: !isTorn && lines.at(-1)?.kind === "end",
+    damaged: lines.flatMap((line, i) => (line === undefined ? [i + 1] : [])),
+  };
+}
+
+/** The shard files below these paths. */
+export function findShardFiles(paths: readonly string[]): readonly string[] {
+  return paths.flatMap((path) => {
+    if (!statSync(path).isDirectory()) return [path];
+    const entries = readdirSync(path, { withFileTypes: true }).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    return entries.flatMap((entry) => {
+      const inner = join(path, entry.name);
+      if (entry.isDirectory()) return entry.name === "runs" ? [] : findShardFiles([inner]);
+      return entry.isFile() && SHARD_FILE.test(entry.name) ? [inner] : [];
+    });
+  });
+}

@@ -1,0 +1,317 @@
+/** Renders a campaign as a page, and as lines for the terminal. */
+
+import { formatCount } from "../../../checker/base/text.js";
+import { formatDuration, formatList, formatNumber, formatPercent } from "../../report/chart/format.js";
+import { type Content, type Html, html } from "../../report/chart/html.js";
+import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";
+import type { CampaignBlock, RepeatedFailure } from "./campaign-file.js";
+import {
+  type CampaignReport,
+  judgeCampaign,
+  listOpenQuestions,
+  listRepeated,
+  type TestReport,
+  type ViolationReport,
+} from "./campaign-report.js";
+import { NONE, renderDiagram, renderExperimentPage, renderExperimentTable, renderSection } from "../page.js";
+import { type Exercised, sumExercised } from "./run-outcome.js";
+
+export function renderCampaign(report: CampaignReport): string {
+  const { header, shards, runs, costMs, tests, known, commits } = report;
+  const problems = [...report.problems, ...listOpenQuestions(report)];
+  const { commit } = header.program;
+  const status = judgeCampaign(report);
+  return renderExperimentPage({
+    kind: "campaign",
+    name: tests.length === 1 ? (tests[0]?.name ?? "") : formatCount(tests.length, "test"),
+    status,
+    title: TITLES[status],
+    cause: describeCampaign(report),
+    facts: [
+      formatCount(runs, "run"),
+      `${formatCost(costMs)} of computing time`,
+      `${formatNumber(shards.reported)} of ${formatCount(shards.count, "shard")}`,
+      ...(commit === null ? [] : [html`commit <code>${commit.slice(0, 10)}</code>`]),
+      `seeds from ${header.seed}`,
+      `kvtest ${header.version}`,
+    ],
+    sections: [
+      ...(problems.length === 0
+        ? []
+        : [
+            renderSection(
+              "problems",
+              "Incomplete",
+              "The results below are correct, but do not cover what was planned.",
+              html`<ul class="plain">${problems.map((problem) => html`<li class="unknown">${problem}</li>`)}</ul>`,
+            ),
+          ]),
+      renderSection(
+        "tests",
+        "Tests",
+        tests.some(({ vacuous }) => vacuous > 0) ? `${RATE_NOTE} ${VACUOUS_NOTE}` : RATE_NOTE,
+        html`${testsTable(tests)}<details><summary>Commands</summary><pre tabindex="0">${tests.map(({ command }) => command).join("\n")}</pre></details>`,
+      ),
+      ...tests.flatMap((test, i) =>
+        listFindings(test).map((found, k) => renderViolation(test, found, `v${i}-${k}`, commits)),
+      ),
+      renderSection(
+        "exercised",
+        "Exercised",
+        EXERCISED_NOTE,
+        renderExperimentTable("Exercised", [{ title: "What" }, { title: "Amount" }], describeRuns(tests)),
+      ),
+      ...(commits.length === 0 ? [] : [renderSection("history", "Commits", HISTORY_NOTE, historyTable(report))]),
+      ...(known.length === 0 ? [] : [renderSection("known", "Known failures", null, knownTable(known))]),
+    ],
+  });
+}
+
+const TITLES = { valid: "No violation found", invalid: "Violations found", unknown: "Inconclusive" } as const;
+const RATE_NOTE = "Rate: violations among the runs that proved something, with the 95 % interval.";
+const VACUOUS_NOTE = "Vacuous runs proved nothing, because a fault had no effect or no operation succeeded.";
+const EXERCISED_NOTE =
+  "Faults count if they took effect. Restarts and leader changes are lower bounds: a crash loop counts once, and the leader is asked twice a second.";
+const HISTORY_NOTE = "Runs with a violation, of those that proved something.";
+
+/** The result in a few sentences. */
+function describeCampaign(report: CampaignReport): string {
+  const { tests, unknownMax } = report;
+  const recurred = listRepeated(report, "invalid").length;
+  const unknown = tests.reduce((sum, test) => sum + test.unknown + test.vacuous, 0);
+  const claiming = tests.filter(({ expected }) => expected === "valid");
+  const violated = claiming.filter(({ invalid }) => invalid > 0);
+  const judged = claiming.reduce((sum, test) => sum + test.judged, 0);
+  const most = Math.max(0, ...claiming.map(({ interval }) => interval?.[1] ?? 0));
+  const withBug = tests.filter((test) => test.expected === "invalid" && test.judged > 0);
+  const notFound = withBug.filter(({ invalid }) => invalid === 0);
+  const silent = tests.filter((test) => test.judged === 0);
+  const sentences = [
+    ...(violated.length === 0
+      ? []
+      : [
+          `${tests.length === 1 ? "A claim was violated" : `${formatCount(violated.length, "test")} of ${formatNumber(claiming.length)} violated a claim`}: ${listSome(
+            violated.map(
+              ({ name, invalid, judged: of }) => `${name} in ${formatNumber(invalid)} of ${formatCount(of, "run")}`,
+            ),
+          )}.`,
+        ]),
+    ...(recurred === 0 ? [] : [`${formatCount(recurred, "known failure")} failed again.`]),
+    ...(violated.length === 0 && recurred === 0 && judged > 0
+      ? [
+          `Every claim held in ${formatCount(judged, "run")}. At most ${formatPercent(most)} of such runs show a violation (95 % confidence).`,
+        ]
+      : []),
+    ...(withBug.length === 0
+      ? []
+      : [
+          `${formatNumber(withBug.length - notFound.length)} of ${formatCount(withBug.length, "known bug")} found${notFound.length === 0 ? "" : `, but not ${listSome(notFound.map(({ name }) => name))}`}.`,
+        ]),
+    ...(unknown === 0 || unknownMax === 0
+      ? []
+      : [
+          `${formatCount(unknown, "run")} proved nothing; up to ${formatPercent(unknownMax)} of each test are accepted.`,
+        ]),
+    ...(silent.length === 0 ? [] : [`No run proved anything for ${listSome(silent.map(({ name }) => name))}.`]),
+  ];
+  return sentences.join(" ");
+}
+
+const listFindings = ({ violations, stalls }: TestReport): readonly ViolationReport[] =>
+  stalls === null ? violations : [...violations, stalls];
+
+const listCounts = (counts: Exercised["faults"]): string =>
+  Object.entries(counts)
+    .toSorted(([, a], [, b]) => b - a)
+    .map(([name, count]) => `${formatNumber(count)} ${name}`)
+    .join(", ");
+
+/** What the runs did to the database, as labels and texts. */
+function describeRuns(tests: readonly TestReport[]): readonly (readonly [string, string])[] {
+  const { workloads, nodes, faults, idle, restarts, leaderChanges, operations, succeeded } = sumExercised(
+    tests.map(({ exercised }) => exercised),
+  );
+  if (operations === 0) return [["operations", "none"]];
+  const clusters = Object.entries(nodes).map(([size, runs]) => `${size} in ${formatCount(runs, "run")}`);
+  const inconclusive = tests.find((test) => test.inconclusive !== null)?.inconclusive;
+  return [
+    ["workloads", listCounts(workloads)],
+    ["nodes", clusters.join(", ")],
+    ["operations", `${formatNumber(operations)}, of which ${formatPercent(succeeded / operations)} succeeded`],
+    ["faults", listCounts(faults) || "none"],
+    ...(listCounts(idle) === "" ? [] : [["no effect", `another ${listCounts(idle)}`] as const]),
+    ["restarts", formatNumber(restarts)],
+    ["leader", leaderChanges === null ? "changes not measured" : formatCount(leaderChanges, "change")],
+    ...(inconclusive ? [["unknown", `for example ${inconclusive.command}: ${inconclusive.because}`] as const] : []),
+  ];
+}
+
+const describeFrequency = ({ violated, foundAfterMs, findMs, repeated }: ViolationReport, test: TestReport): string =>
+  [
+    `${formatCount(violated, "run")}, the first after ${formatCost(foundAfterMs)}, one for every ${formatCost(findMs)} of computing time`,
+    ...(repeated === null
+      ? []
+      : [
+          `recurred in ${repeated.recurred} of ${formatCount(repeated.runs, "repetition")}${test.simulated ? " with other seeds" : ""}`,
+        ]),
+  ].join("; ");
+
+/** One line for the terminal. `spentMs`: the time of the shard so far. */
+export function formatProgress(name: string, done: CampaignBlock | RepeatedFailure, spentMs: number): string {
+  const seconds = Math.round(spentMs / 1000);
+  const start = `  ${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}  ${name}: `;
+  if (done.kind === "repeat")
+    return `${start}${done.title} recurred in ${done.recurred} of ${formatCount(done.runs, "repetition")}`;
+  const { runs, invalid, vacuous, unknown, failed, error, refuted, exercised } = done;
+  const [workload, nodes] = [exercised.workloads, exercised.nodes].map((counts) => Object.keys(counts).join());
+  const titles = Object.keys(refuted);
+  return [
+    start +
+      (runs === 1 && failed === 0
+        ? `${workload} on ${formatCount(Number(nodes), "node")}, ${listCounts(exercised.faults) || "no faults"}`
+        : formatCount(runs, "run")),
+    `${formatNumber(exercised.succeeded)} of ${formatCount(exercised.operations, "operation")} ok`,
+    ...(invalid > 0 ? [`${invalid} violated`] : []),
+    ...(vacuous + unknown > 0 ? [`${vacuous + unknown} unknown`] : []),
+    ...(failed > 0 ? [`${failed} failed (${error})`] : []),
+    ...(titles.length > 0 ? [listSome(titles)] : []),
+  ].join("; ");
+}
+
+const LISTED_MAX = 5;
+
+const listSome = (items: readonly string[]): string =>
+  items.length <= LISTED_MAX
+    ? formatList(items)
+    : `${items.slice(0, LISTED_MAX).join(", ")} and ${items.length - LISTED_MAX} others`;
+
+/** Computing time: `42 s`, `12 min`, `3.4 h`. */
+function formatCost(ms: number): string {
+  if (ms < 120_000) return formatDuration(ms);
+  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${(ms / 3_600_000).toFixed(1)} h`;
+}
+
+function testsTable(tests: readonly TestReport[]): Html {
+  const columns = [
+    { title: "Test" },
+    { title: "Violated" },
+    { title: "Rate", isNumber: true },
+    { title: "Time to find one", isNumber: true },
+    { title: "Runs", isNumber: true },
+    { title: "Vacuous", isNumber: true },
+    { title: "Unknown", isNumber: true },
+    { title: "Failed", isNumber: true },
+  ];
+  return renderExperimentTable("Tests", columns, tests.map(testCells));
+}
+
+function testCells(test: TestReport): readonly Content[] {
+  const { name, judged, invalid, interval, costMs, runs, vacuous, unknown, failed, error, expected } = test;
+  const isKnown = expected === "invalid";
+  const state = judged === 0 || (isKnown && invalid === 0) ? "unknown" : invalid === 0 || isKnown ? "valid" : "invalid";
+  const words =
+    judged === 0
+      ? "not tested"
+      : invalid === 0
+        ? "no violation"
+        : `${formatNumber(invalid)} of ${formatNumber(judged)}`;
+  return [
+    html`${name}${isKnown ? html`<small>known bug</small>` : null}`,
+    html`<span class="verdict ${state}">${renderVerdictIcon(state)} ${words}</span>`,
+    interval === null
+      ? NONE
+      : invalid === 0
+        ? html`<small>at most ${formatPercent(interval[1])}</small>`
+        : html`${formatPercent(invalid / judged)}<small>${formatPercent(interval[0])} to ${formatPercent(interval[1])}</small>`,
+    invalid === 0 ? NONE : formatCost(costMs / invalid),
+    formatNumber(runs),
+    vacuous === 0 ? NONE : formatNumber(vacuous),
+    unknown === 0 ? NONE : formatNumber(unknown),
+    failed === 0 ? NONE : html`${formatNumber(failed)}<small>${error}</small>`,
+  ];
+}
+
+function renderViolation(test: TestReport, found: ViolationReport, id: string, commits: readonly string[]): Html {
+  const [quickest, ...others] = found.failures;
+  const simplest = found.failures.toSorted((a, b) => a.picture.length - b.picture.length)[0];
+  const since =
+    commits.length === 0 || found.firstCommit === null
+      ? null
+      : html`<p class="note">First found in commit <code>${found.firstCommit}</code>, last in <code>${found.lastCommit}</code>.</p>`;
+  return renderSection(
+    id,
+    `${test.name}: ${found.title}`,
+    `${describeFrequency(found, test)}.`,
+    html`${since}${
+      simplest === undefined
+        ? null
+        : html`<p>${simplest.cause}</p>${simplest.picture.length === 0 ? null : renderDiagram(simplest.picture)}`
+    }${
+      quickest === undefined
+        ? null
+        : html`<p class="note">To repeat it, ${formatCost(quickest.costMs)}:${reportLink(quickest.dir)}</p>
+<pre tabindex="0">${quickest.command}</pre>`
+    }${others.length === 0 ? null : html`<details><summary>Other runs</summary><pre tabindex="0">${others.map(({ command }) => command).join("\n")}</pre></details>`}`,
+  );
+}
+
+const reportLink = (dir: string | null): Html | null =>
+  dir === null ? null : html` <a href="${dir}/report.html">report</a>`;
+
+const historyTable = ({ tests, commits }: CampaignReport): Html =>
+  renderExperimentTable(
+    "Commits",
+    [{ title: "Test" }, ...commits.map((title) => ({ title, isNumber: true }))],
+    tests.map(({ name, history }) => [
+      name,
+      ...history.map(({ violated, judged }) =>
+        judged === 0
+          ? NONE
+          : html`<span class="${violated > 0 ? "invalid" : "valid"}">${formatNumber(violated)} of ${formatNumber(judged)}</span>`,
+      ),
+    ]),
+  );
+
+const knownTable = (known: CampaignReport["known"]): Html =>
+  renderExperimentTable(
+    "Known failures",
+    [{ title: "Test" }, { title: "Checker" }, { title: "Seed", isNumber: true }, { title: "Now" }],
+    known.map(({ test, checker, seed, status }) => [
+      test,
+      checker,
+      String(seed),
+      html`<span class="${status}">${KNOWN_NOW[status]}</span>`,
+    ]),
+  );
+
+const KNOWN_NOW = { valid: "passes", invalid: "still fails", unknown: "no verdict" } as const;
+
+/** For the terminal. */
+export function formatCampaign(report: CampaignReport): string {
+  const { tests } = report;
+  const problems = [...report.problems, ...listOpenQuestions(report)];
+  const width = Math.max(...tests.map(({ name }) => name.length));
+  return [
+    `${judgeCampaign(report).toUpperCase()}  ${describeCampaign(report)}`,
+    ...problems.map((problem) => `  ${problem}`),
+    "",
+    ...tests.flatMap((test) => [
+      `  ${test.name.padEnd(width)}  ${formatNumber(test.invalid)} of ${formatCount(test.judged, "run")} violated${test.vacuous > 0 ? `, ${formatNumber(test.vacuous)} vacuous` : ""}${test.unknown > 0 ? `, ${formatNumber(test.unknown)} unknown` : ""}${test.failed > 0 ? `, ${formatNumber(test.failed)} failed: ${test.error ?? ""}` : ""}`,
+      ...listRepeated(report, "invalid")
+        .filter((known) => known.test === test.name)
+        .map(
+          ({ seed }) =>
+            `    failed again: ${test.drawn ? `the test of seed ${seed}` : `${test.command} --seed ${seed}`}`,
+        ),
+      ...listFindings(test).flatMap((found) => [
+        `    ${found.title}`,
+        `      ${describeFrequency(found, test)}`,
+        ...found.failures.slice(0, 1).map(({ command }) => `      ${command}`),
+      ]),
+    ]),
+    "",
+    ...describeRuns(tests).map(([label, text]) => `  ${label.padEnd(10)}  ${text}`),
+  ]
+    .join("\n")
+    .replaceAll("\u00a0", " ");
+}

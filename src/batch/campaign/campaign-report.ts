@@ -1,0 +1,287 @@
+/** Combines the files of all shards of a campaign. Pure. */
+
+import { wilsonInterval } from "../../../checker/staleness/wilson.js";
+import { formatList, formatPercent } from "../../report/chart/format.js";
+import { formatCount } from "../../../checker/base/text.js";
+import type { Validity } from "../../../checker/verdict.js";
+import { findDifference, isSameFailure } from "./campaign.js";
+import { type Exercised, NO_RECOVERY, sumExercised } from "./run-outcome.js";
+import { shortCommit } from "./program-state.js";
+import type {
+  CampaignBlock,
+  CampaignFailure,
+  CampaignHeader,
+  KnownFailure,
+  RecheckedFailure,
+  RepeatedFailure,
+  ShardFile,
+} from "./campaign-file.js";
+
+export interface CampaignReport {
+  readonly header: CampaignHeader;
+  /** What keeps the campaign from being complete: missing or unfinished shards, damaged lines, mixed campaigns. */
+  readonly problems: readonly string[];
+  readonly shards: { readonly reported: number; readonly count: number };
+  readonly runs: number;
+  /** Processor time of simulated runs, duration of real ones. */
+  readonly costMs: number;
+  readonly tests: readonly TestReport[];
+  /** The share of the runs of a test that may end without a verdict. */
+  readonly unknownMax: number;
+  /** Failures of earlier campaigns that were repeated. */
+  readonly known: readonly RecheckedFailure[];
+  /** Commits in the order of their campaigns, if there are several. */
+  readonly commits: readonly string[];
+}
+
+type RunCounts = Pick<CampaignBlock, "runs" | "valid" | "invalid" | "vacuous" | "unknown" | "failed" | "costMs">;
+
+export interface TestReport extends RunCounts {
+  readonly name: string;
+  readonly expected: "valid" | "invalid";
+  readonly simulated: boolean;
+  readonly drawn: boolean;
+  readonly command: string;
+  readonly exercised: Exercised;
+  /** The first run without a verdict. */
+  readonly inconclusive: CampaignBlock["inconclusive"];
+  /** The reason of the first run without a result. */
+  readonly error: string | null;
+  /** Runs that refuted a claim or confirmed all of them. */
+  readonly judged: number;
+  /** 95 % Wilson interval of the share of judged runs that refuted a claim; null: no run was judged. */
+  readonly interval: readonly [number, number] | null;
+  readonly violations: readonly ViolationReport[];
+  /** Runs of a drawn test after whose faults the database did not serve its clients again; null: there were none. */
+  readonly stalls: ViolationReport | null;
+  /** For each of `commits`: the runs that refuted a claim, and all judged runs. */
+  readonly history: readonly { readonly violated: number; readonly judged: number }[];
+}
+
+/** All violations of one test of the same kind. */
+export interface ViolationReport {
+  readonly title: string;
+  readonly checker: string;
+  readonly violated: number;
+  /** Mean cost until a run shows it. */
+  readonly findMs: number;
+  /** From the start of a shard to the first run that showed it. */
+  readonly foundAfterMs: number;
+  /** How often the run of `seed` showed it again; null: it was not repeated. */
+  readonly repeated: Pick<RepeatedFailure, "seed" | "runs" | "recurred"> | null;
+  /** The one that was repeated, then the quickest ones. */
+  readonly failures: readonly CampaignFailure[];
+  /** The first and last of `commits` with it. */
+  readonly firstCommit: string | null;
+  readonly lastCommit: string | null;
+}
+
+const FAILURES_MAX = 4;
+
+/** `files`: of one campaign, or of several, of which the last one is reported. At least one. */
+export function reportCampaign(files: readonly ShardFile[]): CampaignReport {
+  const campaigns = groupCampaigns(files);
+  const latest = campaigns.at(-1);
+  if (latest === undefined) throw new Error("a campaign without files");
+  const { header } = latest;
+  const commits = campaigns.length > 1 ? campaigns.map((campaign) => shortCommit(campaign.header.program.commit)) : [];
+  const tests = header.tests.map((test) => reportTest(test, campaigns, commits));
+  const known = [...latest.byShard.values()].flatMap((file) => file.known);
+  return {
+    header,
+    problems: campaigns.flatMap((campaign, i) => findProblems(campaign, campaigns.slice(0, i))),
+    shards: { reported: latest.byShard.size, count: header.shard.count },
+    runs: tests.reduce((sum, { runs }) => sum + runs, 0),
+    costMs: tests.reduce((sum, { costMs }) => sum + costMs, 0),
+    tests,
+    unknownMax: Math.min(...latest.files.map(({ goal }) => goal?.unknownMax ?? 0)),
+    // A later attempt replaces an earlier one.
+    known: known.filter((one, i) => known.findLastIndex((other) => isSameFailure(one, other)) === i),
+    commits,
+  };
+}
+
+interface Campaign {
+  readonly header: CampaignHeader;
+  readonly files: readonly ShardFile[];
+  readonly byShard: ReadonlyMap<number, ShardFile>;
+}
+
+/** Oldest first. */
+function groupCampaigns(files: readonly ShardFile[]): readonly Campaign[] {
+  const groups: ShardFile[][] = [];
+  for (const file of files) {
+    const group = groups.find(([first]) => first !== undefined && findDifference(first.header, file.header) === null);
+    if (group === undefined) groups.push([file]);
+    else group.push(file);
+  }
+  return groups
+    .flatMap((group): readonly Campaign[] => {
+      const [first] = group.toSorted((a, b) => (a.header.startedAt < b.header.startedAt ? -1 : 1));
+      if (first === undefined) return [];
+      // The first file of each shard counts.
+      const byShard = new Map(group.toReversed().map((file) => [file.header.shard.index, file]));
+      return [{ header: first.header, files: group, byShard }];
+    })
+    .toSorted((a, b) => (a.header.startedAt < b.header.startedAt ? -1 : 1));
+}
+
+function findProblems({ header, files, byShard }: Campaign, earlier: readonly Campaign[]): readonly string[] {
+  const { count } = header.shard;
+  const missing = Array.from({ length: count }, (_, index) => index).filter((index) => !byShard.has(index));
+  const at = header.program.commit === null ? "" : ` of commit ${shortCommit(header.program.commit)}`;
+  const repeated = [...byShard.keys()].flatMap((index) => {
+    const same = files.filter((file) => file.header.shard.index === index);
+    return same.length < 2
+      ? []
+      : [
+          `shard ${index + 1} of ${count} was run ${same.length} times with the same seeds (${formatList(same.map(({ file }) => file))}): does every job get its own number?`,
+        ];
+  });
+  const incomplete = [...byShard.values()].flatMap(({ file, damaged, isFinished, blocks }) => [
+    ...(damaged.length === 0 ? [] : [`${file}: line ${damaged[0]} is damaged, or several processes wrote to the file`]),
+    ...(isFinished
+      ? []
+      : [
+          `${file}: the shard stopped after ${formatCount(sumOf(blocks, "runs"), "run")}, before the end of its budget`,
+        ]),
+  ]);
+  const budgets = new Set(
+    [...byShard.values()].flatMap(({ goal }) => (goal === null ? [] : JSON.stringify(goal.budget))),
+  );
+  const mixed = earlier
+    .filter((other) => other.header.program.commit === header.program.commit)
+    .flatMap((other) => {
+      const difference = findDifference(other.header, header);
+      const [a, b] = [other, { files }].map((campaign) => campaign.files[0]?.file ?? "");
+      return difference === null ? [] : [`${a} and ${b} belong to different campaigns: ${difference}`];
+    });
+  return [
+    ...(missing.length === 0
+      ? []
+      : [
+          `${missing.length === 1 ? "shard" : "shards"} ${formatList(missing.map((i) => String(i + 1)))} of ${count}${at} did not report`,
+        ]),
+    ...repeated,
+    ...incomplete,
+    ...(budgets.size > 1 ? [`the shards${at} had different values of --for or --runs`] : []),
+    ...mixed,
+  ];
+}
+
+const blocksOf = ({ byShard, header }: Campaign, name: string): readonly CampaignBlock[] => {
+  const test = header.tests.findIndex((one) => one.name === name);
+  return [...byShard.values()].flatMap(({ blocks }) => blocks.filter((block) => block.test === test));
+};
+
+const sumOf = (blocks: readonly CampaignBlock[], field: keyof RunCounts): number =>
+  blocks.reduce((sum, block) => sum + block[field], 0);
+
+function reportTest(
+  test: CampaignHeader["tests"][number],
+  campaigns: readonly Campaign[],
+  commits: readonly string[],
+): TestReport {
+  const byCampaign = campaigns.map((campaign) => blocksOf(campaign, test.name));
+  const blocks = byCampaign.at(-1) ?? [];
+  const [invalid, valid, costMs] = [sumOf(blocks, "invalid"), sumOf(blocks, "valid"), sumOf(blocks, "costMs")];
+  const judged = invalid + valid;
+  const latest = campaigns.at(-1);
+  const index = latest?.header.tests.findIndex(({ name }) => name === test.name);
+  const repeats = [...(latest?.byShard.values() ?? [])].flatMap((file) =>
+    file.repeats.filter((one) => one.test === index),
+  );
+  const refutedBy = (title: string, of: readonly CampaignBlock[]): number =>
+    of.reduce((sum, { refuted }) => sum + (refuted[title] ?? 0), 0);
+  const failures = blocks.flatMap((block) => block.failures);
+  const kinds = [...new Map(failures.map(({ title, checker }) => [title, checker]))].map(([title, checker]) => {
+    const violated = refutedBy(title, blocks);
+    const shown = commits.filter((_, i) => refutedBy(title, byCampaign[i] ?? []) > 0);
+    const same = failures.filter((failure) => failure.title === title);
+    const [best] = repeats.filter((one) => one.title === title).toSorted((a, b) => b.recurred - a.recurred);
+    const rank = ({ seed }: CampaignFailure): number => Number(seed !== best?.seed);
+    return {
+      title,
+      checker,
+      violated,
+      findMs: costMs / violated,
+      foundAfterMs: same.reduce((least, { foundAfterMs }) => Math.min(least, foundAfterMs), Infinity),
+      repeated: best === undefined ? null : { seed: best.seed, runs: best.runs, recurred: best.recurred },
+      failures: same.toSorted((a, b) => rank(a) - rank(b) || a.costMs - b.costMs).slice(0, FAILURES_MAX),
+      firstCommit: shown[0] ?? null,
+      lastCommit: shown.at(-1) ?? null,
+    };
+  });
+  return {
+    ...test,
+    runs: sumOf(blocks, "runs"),
+    valid,
+    invalid,
+    vacuous: sumOf(blocks, "vacuous"),
+    unknown: sumOf(blocks, "unknown"),
+    failed: sumOf(blocks, "failed"),
+    costMs,
+    error: blocks.find(({ error }) => error !== null)?.error ?? null,
+    judged,
+    interval: judged === 0 ? null : wilsonInterval(invalid, judged),
+    exercised: sumExercised(blocks.map(({ exercised }) => exercised)),
+    inconclusive: blocks.find(({ inconclusive }) => inconclusive !== null)?.inconclusive ?? null,
+    violations: kinds.filter(({ checker }) => checker !== NO_RECOVERY),
+    stalls: kinds.find(({ checker }) => checker === NO_RECOVERY) ?? null,
+    history: commits.map((_, i) => {
+      const of = byCampaign[i] ?? [];
+      return { violated: sumOf(of, "invalid"), judged: sumOf(of, "invalid") + sumOf(of, "valid") };
+    }),
+  };
+}
+
+/** The failures that a later campaign repeats first: new ones, and known ones that are not shown to be fixed. */
+export function listKnownFailures({ header, tests, known }: CampaignReport): readonly KnownFailure[] {
+  const found = tests.flatMap(({ name, violations }) =>
+    violations.flatMap(({ checker, failures }) =>
+      failures.map(({ seed }) => ({ test: name, checker, seed, commit: header.program.commit })),
+    ),
+  );
+  const open = known.filter((one) => one.status !== "valid" && !found.some((other) => isSameFailure(one, other)));
+  return [...open.map(({ test, checker, seed, commit }) => ({ test, checker, seed, commit })), ...found];
+}
+
+/** Known failures that ended like this, in tests that do not document a bug. */
+export const listRepeated = ({ known, tests }: CampaignReport, status: Validity): readonly RecheckedFailure[] =>
+  known.filter(
+    (one) => one.status === status && tests.some(({ name, expected }) => name === one.test && expected === "valid"),
+  );
+
+/** Whether a test that should be valid was not, with a new seed or with that of a known failure. */
+export const hasViolation = (report: CampaignReport): boolean =>
+  report.tests.some(({ expected, invalid }) => expected === "valid" && invalid > 0) ||
+  listRepeated(report, "invalid").length > 0;
+
+/** What the runs leave open, in words. */
+export const listOpenQuestions = (report: CampaignReport): readonly string[] => [
+  ...report.tests
+    .filter(({ runs, judged, failed }) => (runs - judged - failed) / runs > report.unknownMax)
+    .map(
+      ({ name, runs, judged, failed }) =>
+        `${name}: ${runs - judged - failed} of ${formatCount(runs, "run")} proved nothing (--allow-unknown accepts ${report.unknownMax === 0 ? "none" : formatPercent(report.unknownMax)})`,
+    ),
+  ...report.tests
+    .filter(({ stalls }) => stalls !== null && (stalls.violated > 1 || stalls.repeated?.recurred !== 0))
+    .map(({ name }) => `${name}: the database did not recover after the faults, and that was no exception`),
+  // A single run may do without them, but if they never work, the nodes may have another way to talk.
+  ...report.tests
+    .filter(({ drawn, exercised: { faults, idle } }) => drawn && "partition" in idle && !("partition" in faults))
+    .map(({ name }) => `${name}: no partition had an effect`),
+  ...listRepeated(report, "unknown").map(
+    ({ test, seed }) => `${test}: the known failure with seed ${seed} ended without a verdict`,
+  ),
+];
+
+/** valid: the campaign is complete, and its runs confirm what each test expects. invalid: a run refutes that. */
+export function judgeCampaign(report: CampaignReport): Validity {
+  if (hasViolation(report)) return "invalid";
+  const isOpen = report.tests.some(
+    ({ expected, judged, invalid, failed }) => judged === 0 || failed > 0 || (expected === "invalid" && invalid === 0),
+  );
+  return isOpen || report.problems.length > 0 || listOpenQuestions(report).length > 0 ? "unknown" : "valid";
+}

@@ -1,0 +1,84 @@
+/** Reads what campaigns have left on disk: the results of shards, and known failures. */
+
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import {
+  findShardFiles,
+  type KnownFailure,
+  knownFailureSchema,
+  readShardFile,
+  type ShardFile,
+} from "./campaign-file.js";
+import { type CampaignReport, hasViolation, listOpenQuestions, reportCampaign } from "./campaign-report.js";
+import { findChangeSince } from "./program-state.js";
+import { UsageError } from "../../core/usage-error.js";
+
+/** Judges the runs of one shard of several. Whether the campaign passes is decided by `mergeResults`. */
+export function judgeShard(file: string) {
+  const read = readShardFile(file);
+  if ("problem" in read) throw new UsageError("cannot read the results:", [read.problem]);
+  const report = reportCampaign([read]);
+  const problems = [
+    ...(read.isFinished && read.damaged.length === 0
+      ? []
+      : [findChangeSince(read.header.program) ?? "the shard did not finish"]),
+    ...report.tests.flatMap(({ name, failed, error }) => (failed === 0 ? [] : [`${name}: ${error}`])),
+    ...listOpenQuestions(report),
+  ];
+  const status = hasViolation(report) ? "invalid" : problems.length > 0 ? "unknown" : "valid";
+  return { status, report, problems } as const;
+}
+
+/** Reads `failures.jsonl`. Adds its problems to `problems`. */
+export function readKnown(file: string, problems: string[]): readonly KnownFailure[] {
+  if (!existsSync(file)) {
+    problems.push(`--known ${file}: no such file`);
+    return [];
+  }
+  const lines = readFileSync(file, "utf8")
+    .split("\n")
+    .filter((line) => line.trim() !== "");
+  return lines.flatMap((line, i) => {
+    try {
+      return [knownFailureSchema.parse(JSON.parse(line))];
+    } catch {
+      problems.push(`--known ${file}: line ${i + 1} is not a failure of a campaign`);
+      return [];
+    }
+  });
+}
+
+/** The folders of failed runs are relative to the shard's file. */
+const withLinksFrom = (page: string, shard: ShardFile): ShardFile => {
+  const linked = (dir: string | null): string | null =>
+    dir === null ? null : join(relative(page, dirname(shard.file)), dir);
+  const blocks = shard.blocks.map((block) => ({
+    ...block,
+    failures: block.failures.map((failure) => ({ ...failure, dir: linked(failure.dir) })),
+  }));
+  return { ...shard, blocks };
+};
+
+/**
+ * Combines the results of all shards. `html`: the page that will link to their runs. `unknownMax`: replaces the share of
+ * unknown runs that the shards allowed. @throws UsageError if there are no results
+ */
+export function mergeResults(paths: readonly string[], html?: string, unknownMax?: number): CampaignReport {
+  const found = findShardFiles(paths);
+  if (found.length === 0) throw new UsageError("cannot merge:", [`${paths.join(", ")}: no results of a campaign`]);
+  const read = found.map(readShardFile);
+  const unreadable = read.flatMap((file) => ("problem" in file ? [file.problem] : []));
+  const files = read.flatMap((file) => ("problem" in file ? [] : [file]));
+  if (files.length === 0) throw new UsageError("cannot merge:", unreadable);
+  const merged = reportCampaign(html === undefined ? files : files.map((file) => withLinksFrom(dirname(html), file)));
+  const change = findChangeSince(merged.header.program);
+  return {
+    ...merged,
+    ...(unknownMax !== undefined && { unknownMax }),
+    problems: [
+      ...merged.problems,
+      ...unreadable,
+      ...(change === null ? [] : [`the results are out of date: ${change}`]),
+    ],
+  };
+}

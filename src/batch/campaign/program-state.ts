@@ -1,0 +1,125 @@
+/** Identifies the program that a campaign tests, so that its results are never taken for those of another. */
+
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { hostname } from "node:os";
+import { join, relative } from "node:path";
+import * as z from "zod";
+import type { ConfiguredDatabase } from "../../core/database.js";
+
+const digests = z.record(z.string(), z.string());
+
+export const programStateSchema = z.object({
+  /** The commit of the working directory; null: not a Git repository. */
+  commit: z.string().nullable(),
+  /** Digests of the source files that the commit does not describe, by their paths from the working directory. */
+  sources: digests,
+  /** Digests of the files that start commands name. Every machine may have built its own, so they count only on `host`. */
+  programs: digests,
+  host: z.string(),
+});
+export type ProgramState = Readonly<z.output<typeof programStateSchema>>;
+
+/** Other files without a commit may be output, such as logs. */
+const SOURCE =
+  /\.([cm]?[jt]sx?|py|rb|go|rs|c|cc|cpp|h|hpp|java|kt|scala|clj|exs?|erl|hs|ml|cs|zig|lua|php|sh|sql|ya?ml|toml|conf)$/;
+const SKIPPED_FOLDER = /^(\..*|node_modules|runs|target|__pycache__)$/;
+/** Outside of a repository the working directory may be anything, such as a home directory. */
+const FOLDERS_MAX = 500;
+
+export function readProgramState(
+  databases: readonly Pick<ConfiguredDatabase, "listFiles">[],
+  suite: string | null,
+): ProgramState {
+  const commit = git("rev-parse", "HEAD")?.trim() ?? null;
+  const list = (...args: readonly string[]): readonly string[] =>
+    git(...args)
+      ?.split("\0")
+      .filter(Boolean) ?? [];
+  const uncommitted = databases.every((database) => database.listFiles === undefined)
+    ? []
+    : commit === null
+      ? listFiles(".")
+      : list("ls-files", "-z", "--others", "--exclude-standard");
+  const sources = [
+    ...(suite === null ? [] : [relative(".", suite)]),
+    ...(commit === null ? [] : listChangedFiles()),
+    ...uncommitted.filter(
+      (file) =>
+        SOURCE.test(file) &&
+        !file
+          .split("/")
+          .slice(0, -1)
+          .some((name) => SKIPPED_FOLDER.test(name)),
+    ),
+  ];
+  const programs = databases.flatMap((database) => database.listFiles?.() ?? []).filter(isFile);
+  const digestAll = (files: readonly string[]) =>
+    Object.fromEntries(files.toSorted().map((file) => [file, digest(file)]));
+  return { commit, sources: digestAll(sources), programs: digestAll(programs), host: hostname() };
+}
+
+/** How two states differ, in words; null: they are the same program. */
+export function compareProgramStates(a: ProgramState, b: ProgramState): string | null {
+  if (a.commit !== b.commit) return `commit ${shortCommit(a.commit)}, not ${shortCommit(b.commit)}`;
+  const fields = a.host === b.host ? (["sources", "programs"] as const) : (["sources"] as const);
+  const changed = fields.flatMap((field) =>
+    Object.keys({ ...a[field], ...b[field] }).filter((file) => a[field][file] !== b[field][file]),
+  );
+  return changed[0] === undefined ? null : `${changed[0]} has changed`;
+}
+
+/** How the working directory differs from a recorded state, as far as it has the program at all; null: it does not. */
+export function findChangeSince(state: ProgramState): string | null {
+  const commit = git("rev-parse", "HEAD")?.trim() ?? null;
+  const files = Object.entries({ ...state.sources, ...(state.host === hostname() ? state.programs : {}) });
+  const changed = files.find(([file, was]) => ![was, MISSING].includes(digest(file)))?.[0];
+  if (changed !== undefined) return `${changed} has changed`;
+  if (commit === null || state.commit === null) return null;
+  if (commit !== state.commit)
+    return `it tested commit ${shortCommit(state.commit)}, and this is ${shortCommit(commit)}`;
+  const edited = listChangedFiles().find((file) => !Object.hasOwn(state.sources, file));
+  return edited === undefined ? null : `${edited} has changed`;
+}
+
+export const shortCommit = (commit: string | null): string => commit?.slice(0, 10) ?? "unknown";
+
+/** Tracked files that differ from the commit, except for the failures that campaigns write. */
+function listChangedFiles(): readonly string[] {
+  const root = git("rev-parse", "--show-cdup")?.trim() ?? "";
+  const files = git("diff", "-z", "--name-only", "--no-relative", "HEAD")?.split("\0") ?? [];
+  return files
+    .filter((file) => file !== "" && !/\.(jsonl|html)$/.test(file))
+    .map((file) => relative(".", join(root, file)));
+}
+
+function listFiles(root: string): readonly string[] {
+  const [folders, files]: [string[], string[]] = [[root], []];
+  for (const folder of folders)
+    for (const entry of attempt(() => readdirSync(folder, { withFileTypes: true })) ?? []) {
+      if (entry.isFile()) files.push(join(folder, entry.name));
+      else if (entry.isDirectory() && !SKIPPED_FOLDER.test(entry.name) && folders.length < FOLDERS_MAX)
+        folders.push(join(folder, entry.name));
+    }
+  return files;
+}
+
+const MISSING = "missing";
+const isFile = (file: string): boolean => attempt(() => statSync(file).isFile()) === true;
+const digest = (file: string): string =>
+  (isFile(file) ? attempt(() => createHash("sha256").update(readFileSync(file)).digest("hex").slice(0, 16)) : null) ??
+  MISSING;
+
+const git = (...args: readonly string[]): string | null =>
+  attempt(() =>
+    execFileSync("git", args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"], maxBuffer: 2 ** 28 }),
+  );
+
+function attempt<T>(act: () => T): T | null {
+  try {
+    return act();
+  } catch {
+    return null;
+  }
+}

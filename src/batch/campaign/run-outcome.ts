@@ -1,0 +1,139 @@
+/** What a campaign keeps of a run: whether it refuted a claim, and the violation in words and as a drawing. */
+
+import * as z from "zod";
+import { isArray, isObject, type Json } from "../../../checker/base/json.js";
+import { countEach } from "../../../checker/base/lists.js";
+import { columnsOf, OK } from "../../../checker/history/operation-columns.js";
+import type { History } from "../../../checker/history/operation.js";
+import { isEvidence, type RunVerdict } from "../../../checker/judge.js";
+import type { CompletionDetails } from "../../../checker/run/completion.js";
+import { countMainOperations } from "../../../checker/run/run-record.js";
+import { definitionOf, FAULT_KINDS } from "../../../nemesis/fault.js";
+import { describeFinding } from "../../report/finding.js";
+import { describeViolations } from "../../report/violations.js";
+import type { JudgedHistory } from "../../run/result.js";
+
+export const violation = z.object({
+  /** The checker that found it. */
+  checker: z.string(),
+  /** The kind of the violation, such as "not serializable: write skew". */
+  title: z.string(),
+  cause: z.string(),
+  picture: z.array(z.string()),
+});
+type FoundViolation = Readonly<z.output<typeof violation>>;
+
+const counts = z.record(z.string(), z.int().nonnegative());
+
+/** What runs did to the database. */
+export const exercised = z.object({
+  /** Runs by their workload, and by their number of nodes. */
+  workloads: counts,
+  nodes: counts,
+  /** Faults that took effect, by kind. */
+  faults: counts,
+  /** Those that did not. */
+  idle: counts,
+  /** Nodes that were stopped by a fault and started again. */
+  restarts: z.int().nonnegative(),
+  /** Null: not measured. */
+  leaderChanges: z.int().nonnegative().nullable(),
+  /** Operations of the main phase, and those of them that succeeded. */
+  operations: z.int().nonnegative(),
+  succeeded: z.int().nonnegative(),
+});
+export type Exercised = Readonly<z.output<typeof exercised>>;
+
+export function sumExercised(all: readonly Exercised[]): Exercised {
+  const sum = (field: "restarts" | "leaderChanges" | "operations" | "succeeded"): number =>
+    all.reduce((total, one) => total + (one[field] ?? 0), 0);
+  const merge = (field: "workloads" | "nodes" | "faults" | "idle"): Exercised["faults"] => {
+    const merged = new Map<string, number>();
+    for (const [name, count] of all.flatMap((one) => Object.entries(one[field])))
+      merged.set(name, (merged.get(name) ?? 0) + count);
+    return Object.fromEntries(merged);
+  };
+  return {
+    workloads: merge("workloads"),
+    nodes: merge("nodes"),
+    faults: merge("faults"),
+    idle: merge("idle"),
+    restarts: sum("restarts"),
+    leaderChanges: all.some(({ leaderChanges }) => leaderChanges !== null) ? sum("leaderChanges") : null,
+    operations: sum("operations"),
+    succeeded: sum("succeeded"),
+  };
+}
+
+/** Reported like a violation, but it proves nothing unless it recurs. */
+export const NO_RECOVERY = "completed";
+
+export interface RunOutcome {
+  readonly status: RunVerdict["status"];
+  /** Why the run proves nothing although no claim is refuted: a fault had no effect, or no operation succeeded. */
+  readonly vacuous: string | null;
+  readonly because: string;
+  /** One for each refuted claim. */
+  readonly violations: readonly FoundViolation[];
+  /** The database did not serve its clients again after the faults; null: it did, or the run is invalid. */
+  readonly stall: FoundViolation | null;
+  readonly exercised: Exercised;
+}
+
+const PICTURE_COLUMNS = 80;
+
+export function summarizeOutcome({ config, history, verdict }: JudgedHistory): RunOutcome {
+  const claimed = verdict.verdicts.filter(({ checker }) => verdict.claims.includes(checker));
+  const coverage = claimed.find((one) => isEvidence(one) && one.status === "unknown");
+  const incomplete = claimed.find(
+    // Those of this checker.
+    ({ checker, details }) => checker === NO_RECOVERY && (details as CompletionDetails | null)?.recovered === false,
+  );
+  return {
+    stall:
+      incomplete === undefined || verdict.status !== "unknown"
+        ? null
+        : { checker: NO_RECOVERY, title: "no recovery after the faults", cause: incomplete.because, picture: [] },
+    exercised: measureExercised(config, history),
+    status: verdict.status,
+    vacuous: verdict.status === "unknown" && coverage?.status === "unknown" ? coverage.because : null,
+    because: verdict.because,
+    violations: claimed
+      .filter(({ status }) => status === "invalid")
+      .map(({ checker }) => {
+        const only = { ...verdict, claims: [checker] };
+        // Every refuted claim has a violation.
+        const first = describeViolations({ config: null, schedule: null, history, verdict: only, title: "" })[0]!;
+        const { title, cause, picture } = describeFinding(first, claimed, PICTURE_COLUMNS);
+        return { checker, title, cause, picture: [...picture] };
+      }),
+  };
+}
+
+function measureExercised(config: JudgedHistory["config"], history: History): Exercised {
+  const fieldOf = (value: Json | undefined, name: string): Json | undefined =>
+    isObject(value) ? value[name] : undefined;
+  const listEnded = (isEffective: boolean) =>
+    history.faults.filter(({ phase, value }) => phase === "end" && fieldOf(value, "effective") === isEffective);
+  const effective = listEnded(true);
+  const ids = new Set(effective.map(({ fault }) => fault));
+  const stopped = history.faults
+    .filter(({ phase, fault, f }) => phase === "begin" && ids.has(fault) && RESTARTING.includes(f))
+    .map(({ value }) => fieldOf(value, "nodes"));
+  const leaderChanges = fieldOf(history.run?.find(({ f }) => f === "final")?.value, "leaderChanges");
+  const operations = countMainOperations(history);
+  return {
+    workloads: { [config.workload.name]: 1 },
+    nodes: { [config.nodes.length]: 1 },
+    faults: Object.fromEntries(countEach(effective.map(({ f }) => f))),
+    idle: Object.fromEntries(countEach(listEnded(false).map(({ f }) => f))),
+    restarts: stopped.reduce<number>((sum, nodes) => sum + (isArray(nodes) ? nodes.length : 0), 0),
+    leaderChanges: typeof leaderChanges === "number" ? leaderChanges : null,
+    operations,
+    succeeded: columnsOf(history)
+      .type.subarray(0, operations)
+      .filter((type) => type === OK).length,
+  };
+}
+
+const RESTARTING: readonly string[] = FAULT_KINDS.filter((kind) => definitionOf(kind).halts === "down");

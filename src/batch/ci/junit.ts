@@ -1,0 +1,64 @@
+/** Formats the results as JUnit XML for CI servers. */
+
+import { escapeInvisible } from "../../report/chart/html.js";
+import type { Attempt, TestResult } from "./run-suite.js";
+
+/** Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does. */
+export function formatJunit(suite: string, results: readonly TestResult[]): string {
+  const count = (outcome: TestResult["outcome"]): number =>
+    results.filter((result) => result.outcome === outcome).length;
+  const seconds = formatSeconds(results.flatMap(({ attempts }) => attempts));
+  const counts = `tests="${results.length}" failures="${count("fail")}" errors="${count("unknown")}" skipped="0" time="${seconds}"`;
+  return `<?xml version="1.0" encoding="UTF-8"?>
+<testsuites name="kvtest" ${counts}>
+  <testsuite name="${escapeAttribute(suite)}" ${counts}>
+${results.map((result) => formatTestCase(suite, result)).join("\n")}
+  </testsuite>
+</testsuites>
+`;
+}
+
+function formatTestCase(suite: string, { name, attempts, outcome, because, flaky, expect }: TestResult): string {
+  const earlier = attempts.slice(0, -1).map((attempt) => {
+    const element = flaky ? "flakyFailure" : "rerunFailure";
+    return `      <${element} type="${attempt.outcome}" message="${escapeAttribute(attempt.because)}"/>`;
+  });
+  const last =
+    outcome === "pass"
+      ? []
+      : outcome === "fail"
+        ? [`      <failure type="failed" message="${escapeAttribute(because)}">${escapeText(because)}</failure>`]
+        : [`      <error type="unknown" message="${escapeAttribute(because)}">${escapeText(because)}</error>`];
+  const out = [
+    `expected: ${expect.join("; ")}`,
+    ...attempts.map(
+      ({ dir, seed, because, command }) =>
+        `${dir ?? "no run directory"} (seed ${seed}): ${because}\nreproduce: ${command}`,
+    ),
+  ].join("\n");
+  return [
+    `    <testcase classname="${escapeAttribute(suite)}" name="${escapeAttribute(name)}" time="${formatSeconds(attempts)}">`,
+    ...last,
+    ...earlier,
+    `      <system-out>${escapeText(out)}</system-out>`,
+    "    </testcase>",
+  ].join("\n");
+}
+
+const formatSeconds = (attempts: readonly Attempt[]): string =>
+  (attempts.reduce((sum, { tookMs }) => sum + tookMs, 0) / 1000).toFixed(3);
+
+// XML cannot represent most control characters, so `visible` escapes them.
+const escapeText = (text: string): string =>
+  text
+    .split("\n")
+    .map(escapeInvisible)
+    .join("\n")
+    .replaceAll("&", "&amp;")
+    .replaceAll("<", "&lt;")
+    .replaceAll(">", "&gt;")
+    .replaceAll("\ufffe", "\\ufffe")
+    .replaceAll("\uffff", "\\uffff");
+
+const escapeAttribute = (text: string): string =>
+  escapeText(text).replaceAll('"', "&quot;").replaceAll("\n", "&#10;").replaceAll("\t", "&#9;");

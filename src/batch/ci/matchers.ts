@@ -1,0 +1,123 @@
+/**
+ * Matchers for test frameworks, such as `expect(history).toBeLinearizable()`.
+ *
+ * They do not depend on vitest, and also work with Jest and others that have `expect.extend`.
+ */
+
+import type { HistoryEvent } from "../../../checker/history/event.js";
+import type { History } from "../../../checker/history/operation.js";
+import { checkHistory, type CheckOptions, loadHistory } from "../../../checker/check-history.js";
+import type { ReadHistory } from "../../../checker/history/reader.js";
+import type { ClaimName, RunVerdict } from "../../../checker/judge.js";
+import { chooseWorkload } from "../../../checker/workload/detect.js";
+import { createLimitChecker } from "../../run/limits.js";
+
+/** Text in any supported format, events (`index`, `time` and `key` are optional), or a history of paired operations. */
+export type HistoryLike = string | Iterable<Partial<HistoryEvent>> | History;
+
+export interface MatcherResult {
+  readonly pass: boolean;
+  readonly message: () => string;
+}
+
+/** Options of the checkers. */
+export type MatcherOptions = Pick<CheckOptions, "stepsMax" | "model" | "workload" | "initial" | "map" | "mapRecord">;
+
+const OPTIONS_OF_READING = ["initial", "map", "mapRecord"];
+const OPTIONS_OF_CLAIM: { readonly [claim in ClaimName]?: readonly string[] } = {
+  linearizable: ["model", "stepsMax"],
+};
+
+/** @throws when the input is no valid history, with all problems and their lines */
+export const toHistory = (given: unknown): History => load(given, {}).history;
+
+function load(given: unknown, options: MatcherOptions): ReadHistory {
+  if (typeof given === "string" || isHistory(given)) return loadHistory(given, options);
+  if (given !== null && typeof given === "object" && Symbol.iterator in given) {
+    // Through the reader, which checks events and completes them: `index`, `time` and `key` are optional in JSON lines.
+    return loadHistory(Array.from(given as Iterable<unknown>, (event) => JSON.stringify(event)).join("\n"), options);
+  }
+  throw new TypeError(`invalid history: expected text, events or paired operations, got ${typeof given}`);
+}
+
+const isHistory = (given: unknown): given is History =>
+  given !== null && typeof given === "object" && "operations" in given && "faults" in given;
+
+/** `claim` null: what `kvtest check` requires of this kind of history. */
+function decideClaim(read: ReadHistory, claim: ClaimName | null, options: MatcherOptions): RunVerdict {
+  // Transactions are linearizable if they are strictly serializable.
+  const strict = { workload: { consistency: ["strict-serializable"] } };
+  const isOfTransactions = claim === "linearizable" && "consistency" in (chooseWorkload(read, options) ?? {});
+  const asked: CheckOptions =
+    claim === null ? {} : isOfTransactions ? strict : { workload: { name: "register" }, claims: [claim] };
+  return checkHistory(read, { ...options, ...asked }).verdict;
+}
+
+/**
+ * An unknown verdict fails the matcher with and without `.not`. So does a history without a successful read and write.
+ */
+function matchClaim(
+  claim: ClaimName | null,
+  [verb, what]: readonly [string, string],
+  isNot: boolean,
+  [given, options]: readonly [unknown, MatcherOptions | undefined],
+): MatcherResult {
+  const accepted = [...(OPTIONS_OF_CLAIM[claim ?? "linearizable"] ?? []), ...(claim === null ? ["workload"] : [])];
+  for (const [name, value] of Object.entries(options ?? {}))
+    if (value !== undefined && !accepted.includes(name) && !OPTIONS_OF_READING.includes(name))
+      throw new TypeError(
+        `the option ${name} has no effect on this matcher (expected ${accepted.join(" or ") || "none"})`,
+      );
+  const verdict = decideClaim(load(given, options ?? {}), claim, options ?? {});
+  return toResult(verdict, `the history ${verb}`, what, isNot);
+}
+
+function toResult(
+  { status, because, verdicts }: RunVerdict,
+  subject: string,
+  what: string,
+  isNot: boolean,
+): MatcherResult {
+  if (status === "unknown") return { pass: isNot, message: () => `unknown whether ${subject} ${what}: ${because}` };
+  const reason = [because, ...verdicts.flatMap(({ suspicion }) => suspicion?.because ?? [])].join("; ");
+  return {
+    pass: status === "valid",
+    message: () => `expected that ${subject} ${isNot ? "not " : ""}${what}: ${reason}`,
+  };
+}
+
+const isRunResult = (given: unknown): given is { readonly dir: string; readonly verdict: RunVerdict } =>
+  typeof given === "object" && given !== null && "verdict" in given && "dir" in given;
+
+interface Context {
+  readonly isNot?: boolean;
+}
+
+export const matchers = {
+  /** Expects a valid result of `runTest`, or a history with what `kvtest check` requires: linearizable objects, serializable transactions, a constant total of accounts, ... */
+  toBeValid(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
+    if (isRunResult(given)) {
+      if (options !== undefined) throw new TypeError("a run has been checked already, so toBeValid takes no options");
+      return toResult(given.verdict, `the run in ${given.dir} is`, "valid", this.isNot === true);
+    }
+    return matchClaim(null, ["is", "valid"], this.isNot === true, [given, options]);
+  },
+  /** Expects a sequential order of the operations that respects real time and explains all results. */
+  toBeLinearizable(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
+    return matchClaim("linearizable", ["is", "linearizable"], this.isNot === true, [given, options]);
+  },
+  /** Expects that no read returned a value that was provably overwritten before. */
+  toHaveFreshReads(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
+    return matchClaim("fresh", ["has", "fresh reads only"], this.isNot === true, [given, options]);
+  },
+  /** Expects that the replicas agree in the end and have all acknowledged writes. The history needs `dump` operations. */
+  toConverge(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
+    return matchClaim("converges", ["shows that", "its replicas converge"], this.isNot === true, [given, options]);
+  },
+  /** Expects a limit, written as in a suite: "p99 < 50ms during partition", "stale reads < 1 %". */
+  toMeetLimit(this: Context, given: unknown, limit: string): MatcherResult {
+    const checkers = [createLimitChecker(limit)];
+    const { verdict } = checkHistory(load(given, {}), { claims: [], checkers });
+    return toResult(verdict, "the history is", `within ${limit}`, this.isNot === true);
+  },
+};

@@ -1,0 +1,158 @@
+/** Runs the tests of a suite one after another and decides their outcomes. */
+
+import { errorMessage } from "../../../checker/base/text.js";
+import type { RunVerdict } from "../../../checker/judge.js";
+import { type Validity, worstValidity } from "../../../checker/verdict.js";
+import { requirePlan, withOptions } from "../../config/plan.js";
+import { runTest } from "../../config/run-test.js";
+import type { SuiteTest } from "../../config/suite.js";
+import type { RunObserver } from "../../core/observer.js";
+import { UsageError } from "../../core/usage-error.js";
+
+/** unknown: inconclusive, and the suite does not accept that as passed. */
+export type TestOutcome = "pass" | "fail" | "unknown";
+
+export interface Attempt {
+  /** The run directory; null when the run failed. */
+  readonly dir: string | null;
+  readonly seed: number;
+  /** Repeats this attempt. */
+  readonly command: string;
+  /** The verdict without the limits. */
+  readonly verdict: Validity;
+  readonly outcome: TestOutcome;
+  readonly because: string;
+  readonly tookMs: number;
+}
+
+export interface TestResult {
+  readonly name: string;
+  readonly index: number;
+  readonly expected: "valid" | "invalid";
+  readonly expect: readonly string[];
+  /** Outcome of the last attempt. */
+  readonly outcome: TestOutcome;
+  readonly because: string;
+  /** Whether it passed after an earlier attempt had not. */
+  readonly flaky: boolean;
+  /** All attempts, at least one. Only the last one can be conclusive. */
+  readonly attempts: readonly Attempt[];
+}
+
+interface SuiteObserver {
+  begin(test: SuiteTest, index: number, attempt: number): void;
+  end(result: TestResult): void;
+}
+
+export interface RunSuiteOptions {
+  /** `isRecorded`: its faults are those of an earlier run. Otherwise the seed of each attempt decides. */
+  readonly tests: readonly { readonly index: number; readonly test: SuiteTest; readonly isRecorded?: boolean }[];
+  /** The suite file as the user named it. */
+  readonly file: string;
+  /** Number of failed tests after which the remaining ones are skipped; null: all tests run. */
+  readonly bail: number | null;
+  readonly out: string;
+  readonly signal: AbortSignal;
+  readonly observer: SuiteObserver;
+  readonly runObserver: Partial<RunObserver>;
+  /** The command line that repeats the test. */
+  readonly command: (test: SuiteTest, seed: number) => string;
+}
+
+/** Returns the completed results when the signal is aborted, or after `bail` failures. */
+export async function runSuite(options: RunSuiteOptions): Promise<readonly TestResult[]> {
+  const results: TestResult[] = [];
+  for (const { index, test, isRecorded = false } of options.tests) {
+    const attempts: Attempt[] = [];
+    while (!options.signal.aborted) {
+      options.observer.begin(test, index, attempts.length + 1);
+      const attempt = await runAttempt({ test, isRecorded, earlier: attempts.length }, options);
+      attempts.push(attempt);
+      if (!shouldRetry(test, attempts)) break;
+    }
+    const last = attempts.at(-1);
+    // Of an interrupted test, only a proven violation counts.
+    if (last === undefined || (options.signal.aborted && (last.verdict !== "invalid" || last.outcome !== "fail")))
+      break;
+    const { outcome, because } = last;
+    const flaky = outcome === "pass" && attempts.length > 1;
+    const { name, expected } = test;
+    const result: TestResult = {
+      name,
+      index,
+      expected,
+      expect: test.expect,
+      outcome,
+      because,
+      flaky,
+      attempts,
+    };
+    results.push(result);
+    options.observer.end(result);
+    if (options.bail !== null && results.filter((one) => one.outcome === "fail").length >= options.bail) break;
+  }
+  return results;
+}
+
+interface AttemptInput {
+  readonly test: SuiteTest;
+  readonly isRecorded: boolean;
+  /** The number of previous attempts. */
+  readonly earlier: number;
+}
+
+async function runAttempt({ test, isRecorded, earlier }: AttemptInput, options: RunSuiteOptions): Promise<Attempt> {
+  const began = performance.now();
+  // A retry uses another seed unless the suite sets one, since the same operations would likely be inconclusive again.
+  const seed = (test.planned.test.seed + (test.isSeeded ? 0 : earlier)) % 2 ** 32;
+  const took = (): number => Math.round(performance.now() - began);
+  const command = options.command(test, seed);
+  try {
+    const planned = isRecorded ? test.planned : requirePlan(withOptions(test.planned.loaded, { seed }));
+    const { file, out, signal, runObserver: observer } = options;
+    const { dir, verdict } = await runTest(planned, {
+      out,
+      command,
+      suite: { file, test: test.name },
+      signal,
+      observer,
+    });
+    const judged = decideOutcome(test, verdict);
+    return { dir, seed, command, verdict: withoutLimits(verdict, planned.test.limits), ...judged, tookMs: took() };
+  } catch (error) {
+    // Such as a definition that does not fit its store.
+    if (error instanceof UsageError) throw error;
+    // For example, the database did not start. That refutes no claim, and no policy accepts it. The remaining tests still run.
+    const because = `the run failed: ${errorMessage(error)}`;
+    return { dir: null, seed, command, verdict: "unknown", outcome: "unknown", because, tookMs: took() };
+  }
+}
+
+const withoutLimits = ({ verdicts, claims }: RunVerdict, limits: readonly string[] = []): Validity =>
+  worstValidity(verdicts.filter(({ checker }) => claims.includes(checker) && !limits.includes(checker)));
+
+/** Compares the verdict with the expected one. */
+export function decideOutcome(
+  test: Pick<SuiteTest, "expected" | "unknown">,
+  { status, because }: Pick<RunVerdict, "status" | "because">,
+): { readonly outcome: TestOutcome; readonly because: string } {
+  if (status === "unknown") return { outcome: test.unknown === "pass" ? "pass" : "unknown", because };
+  if (test.expected === "valid") return { outcome: status === "valid" ? "pass" : "fail", because };
+  return status === "invalid"
+    ? { outcome: "pass", because: `invalid, as expected: ${because}` }
+    : { outcome: "fail", because: `expected invalid, and nothing was refuted: ${because}` };
+}
+
+/**
+ * Whether to repeat the test. A proven violation is final. An unknown verdict may be decided by another run, and a limit may
+ * have been missed because the machine was busy.
+ */
+export function shouldRetry(
+  test: Pick<SuiteTest, "retries" | "unknown" | "expected">,
+  attempts: readonly Attempt[],
+): boolean {
+  const last = attempts.at(-1);
+  if (last === undefined || last.outcome === "pass" || attempts.length > test.retries) return false;
+  if (last.outcome === "unknown") return test.unknown === "retry";
+  return test.expected === "valid" && last.dir !== null && last.verdict !== "invalid";
+}

@@ -1,0 +1,112 @@
+/** What `kvtest shrink` reduces: nodes, faults and their durations, the time limit, clients, rate and keys. */
+
+import { type Arbitrary, constant, integer, record, subarray, tuple } from "fast-check";
+import type { TimedFault } from "../../../nemesis/index.js";
+import { type PlannedTest, restoreTest } from "../../config/plan.js";
+import type { TestSpec } from "../../core/test-spec.js";
+import { restrictToNodes } from "./fewer-nodes.js";
+
+export interface Candidate {
+  /** Indices into the nodes of the original test, ascending. */
+  readonly nodes: readonly number[];
+  /** Indices into the faults of the original test, ascending. */
+  readonly faults: readonly number[];
+  /** Duration of each fault of the original test, in sixteenths of its original duration. */
+  readonly sixteenths: readonly number[];
+  /** Time limit, in tenths of a second. */
+  readonly tenths: number;
+  readonly clients: number;
+  /** Index into `ratesToTry` for the rate of the original test; null: unlimited. */
+  readonly rate: number | null;
+  /** Number of keys of a register workload; null for other workloads. */
+  readonly keys: number | null;
+}
+
+/** Minimum duration of a fault, ms. A fault shorter than a message's delay has no effect. */
+const FAULT_MIN_MS = 20;
+/** The shortest run that is tried, in tenths of a second. */
+const TENTHS_MIN = 5;
+
+const tenthsOf = ({ timeLimitMs }: TestSpec): number => Math.max(TENTHS_MIN, Math.ceil(timeLimitMs / 100));
+
+/** Ratio between consecutive rates. */
+const RATE_STEP = 1.5;
+
+/** The rates to try, in ascending geometric steps up to `rate`. */
+function ratesToTry(rate: number): readonly number[] {
+  const rates = [rate];
+  for (let next = Math.ceil(rate / RATE_STEP); next < (rates[0] ?? 0); next = Math.ceil(next / RATE_STEP))
+    rates.unshift(next);
+  return rates;
+}
+const rateOf = ({ rate }: TestSpec): number | null => (rate === null ? null : ratesToTry(rate).length - 1);
+export const countKeys = ({ workload }: TestSpec): number | null =>
+  workload.isBuiltIn && typeof workload.options["keys"] === "number" ? workload.options["keys"] : null;
+
+/** The candidate that leaves the test unchanged. */
+export const largestCandidate = ({ test, schedule }: PlannedTest): Candidate => ({
+  tenths: tenthsOf(test),
+  nodes: test.nodes.map((_, i) => i),
+  faults: schedule.faults.map((_, i) => i),
+  clients: test.concurrency,
+  rate: rateOf(test),
+  keys: countKeys(test),
+  sixteenths: schedule.faults.map(() => 16),
+});
+
+/**
+ * All candidates that are not larger than the test. fast-check shrinks the fields in this order, so the first ones are
+ * those that save the most time or make the result easier to understand.
+ */
+export const candidates = ({ test, schedule }: PlannedTest): Arbitrary<Candidate> =>
+  record({
+    tenths: integer({ min: TENTHS_MIN, max: tenthsOf(test) }),
+    // No minimum length: with one, fast-check would never remove the last node. `applyCandidate` rejects an empty list.
+    nodes: subarray(test.nodes.map((_, i) => i)),
+    faults: subarray(schedule.faults.map((_, i) => i)),
+    clients: integer({ min: 1, max: test.concurrency }),
+    rate: between(0, rateOf(test)),
+    keys: between(1, countKeys(test)),
+    sixteenths: tuple(...schedule.faults.map(() => integer({ min: 1, max: 16 }))),
+  });
+
+const between = (min: number, max: number | null): Arbitrary<number | null> =>
+  max === null ? constant(null) : integer({ min, max });
+
+/**
+ * Whether `a` is at most `b` in everything that makes a violation more likely. The number of keys must be equal,
+ * because fewer keys also make a violation more likely: more operations then conflict.
+ */
+export const isAtMost = (a: Candidate, b: Candidate): boolean =>
+  a.keys === b.keys &&
+  a.tenths <= b.tenths &&
+  a.clients <= b.clients &&
+  (a.rate ?? 0) <= (b.rate ?? 0) &&
+  a.nodes.every((node) => b.nodes.includes(node)) &&
+  a.faults.every((fault) => b.faults.includes(fault) && (a.sixteenths[fault] ?? 0) <= (b.sixteenths[fault] ?? 0));
+
+/**
+ * Reduces a test to a candidate. Drops faults that would start after the time limit. Returns null if no such test is
+ * possible.
+ */
+export function applyCandidate(planned: PlannedTest, candidate: Candidate): PlannedTest | null {
+  const { test, schedule } = planned;
+  const { faults, sixteenths, tenths, clients, rate, keys, nodes } = candidate;
+  const timeLimitMs = Math.min(test.timeLimitMs, tenths * 100);
+  const kept = faults.flatMap((index): readonly TimedFault[] => {
+    const fault = schedule.faults[index];
+    if (fault === undefined || fault.atMs >= timeLimitMs) return [];
+    const share = (sixteenths[index] ?? 16) / 16;
+    return [{ ...fault, forMs: share === 1 ? fault.forMs : Math.max(FAULT_MIN_MS, Math.round(share * fault.forMs)) }];
+  });
+  const { workload } = test;
+  const smaller: TestSpec = {
+    ...test,
+    timeLimitMs,
+    concurrency: clients,
+    rate: test.rate === null || rate === null ? test.rate : (ratesToTry(test.rate)[rate] ?? test.rate),
+    workload: keys === null ? workload : { ...workload, options: { ...workload.options, keys } },
+  };
+  const restored = restoreTest(planned.loaded, { test: smaller, schedule: { format: 1, faults: kept } });
+  return restored.ok ? restrictToNodes(restored.value, nodes) : null;
+}

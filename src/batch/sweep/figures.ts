@@ -1,0 +1,109 @@
+/** What a sweep keeps of one run. It measures nothing itself: the figures are those of the run's verdict and report. */
+
+import * as z from "zod";
+import { isEvidence, nameProperty } from "../../../checker/judge.js";
+import type { KindFigures } from "../../../checker/run/performance-details.js";
+import { isStuttering } from "../../../checker/run/performance-text.js";
+import { measurePerformance } from "../../../checker/run/performance.js";
+import type { TestSpec } from "../../core/test-spec.js";
+import { truncate } from "../../report/chart/format.js";
+import { latencySchema, readCheckerDetails } from "../../report/findings.js";
+import type { JudgedHistory } from "../../run/result.js";
+
+const status = z.enum(["valid", "unknown", "invalid"]);
+const latency = latencySchema.nullable();
+const measured = z.number().nullable();
+
+const kindFigures = z.object({
+  ok: z.number(),
+  throughput: measured,
+  /** Outside faults, and during them. */
+  latency,
+  latencyInFaults: latency,
+  /** During faults, if the run had any. */
+  availability: measured,
+  /** See `isStuttering`. */
+  stutters: z.boolean().exactOptional(),
+  datacenters: z.array(z.object({ name: z.string(), latency, availability: measured })),
+});
+
+/** They are stored in the folder of the sweep, which may come from somebody else. */
+export const runFigures = z.object({
+  status,
+  /** What the run required, and linearizability. */
+  checks: z.array(
+    z.object({ checker: z.string(), name: z.string(), status, because: z.string(), isClaimed: z.boolean() }),
+  ),
+  /** Why the run is no evidence, such as a fault without effect; null: it is. `isFailure`: a node crashed. */
+  problem: z.object({ because: z.string(), isFailure: z.boolean() }).nullable(),
+  faults: z.number(),
+  /** Here and below, null means "not measured". */
+  read: kindFigures.nullable(),
+  write: kindFigures.nullable(),
+  stale: z.object({ reads: z.number(), count: z.number(), inversions: z.number(), maxMs: measured }).nullable(),
+  lost: z.object({ count: z.number(), possibly: z.number() }).nullable(),
+});
+export type RunFigures = Readonly<z.output<typeof runFigures>>;
+
+/** A run with its place in the sweep. */
+export interface MeasuredRun extends RunFigures {
+  readonly config: TestSpec;
+  /** Index into the settings of the plan. */
+  readonly setting: number;
+  readonly repeat: number;
+  /** Name of the run's folder within `runs/`; null: it was simulated in memory. */
+  readonly dir: string | null;
+}
+
+const BECAUSE_MAX = 300;
+
+export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
+  const { read, write, faults } = measurePerformance(history);
+  const { fresh } = readCheckerDetails(verdict);
+  const isClaimed = ({ checker }: { readonly checker: string }): boolean => verdict.claims.includes(checker);
+  // A database that promises nothing is compared like any other.
+  const evidence = verdict.verdicts.filter((one) => isEvidence(one) && isClaimed(one) && one.checker !== "expected");
+  const problem = evidence.find((one) => one.status === "invalid") ?? evidence.find((one) => one.status !== "valid");
+  return {
+    status: verdict.status,
+    checks: verdict.verdicts
+      .filter((one) => !isEvidence(one) && (isClaimed(one) || one.checker === "linearizable"))
+      .map((one) => ({
+        checker: one.checker,
+        name: nameProperty(one),
+        status: one.status,
+        because: truncate(one.because, BECAUSE_MAX),
+        isClaimed: isClaimed(one),
+      })),
+    problem:
+      problem === undefined
+        ? null
+        : {
+            because: truncate(problem.because.replace(/^Inconclusive: /, ""), BECAUSE_MAX),
+            isFailure: problem.status === "invalid",
+          },
+    faults: faults.length,
+    read: read && selectFigures(read),
+    write: write && selectFigures(write),
+    stale:
+      fresh === null || fresh.reads === 0
+        ? null
+        : {
+            reads: fresh.reads,
+            count: fresh.stale,
+            inversions: fresh.inversions,
+            maxMs: fresh.staleForMs?.max ?? null,
+          },
+    lost: verdict.lostWrites,
+  };
+}
+
+const selectFigures = (all: KindFigures): z.output<typeof kindFigures> => ({
+  ok: all.ok,
+  throughput: all.throughput,
+  latency: (all.duringFaults === null ? all : all.outsideFaults)?.latency ?? null,
+  latencyInFaults: all.duringFaults?.latency ?? null,
+  availability: (all.duringFaults ?? all).availability,
+  stutters: isStuttering(all),
+  datacenters: all.datacenters.map(({ name, latency: own, availability }) => ({ name, latency: own, availability })),
+});

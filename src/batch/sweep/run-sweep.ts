@@ -1,0 +1,68 @@
+/** Executes the remaining runs of a sweep, several in parallel. */
+
+import { basename, join } from "node:path";
+import { UsageError } from "../../core/usage-error.js";
+import type { EvaluationResult } from "../evaluations.js";
+import { type Databases, planSetting } from "./settings.js";
+import {
+  appendFinished,
+  type FinishedTask,
+  SWEEP_FILES,
+  type SweepPlan,
+  type SweepTask,
+  findTaskSeed,
+  formatTaskCommand,
+} from "./sweep-plan.js";
+import { type RunRequest, withWorkers } from "../worker-pool.js";
+
+export interface RunSweepOptions {
+  readonly dir: string;
+  readonly plan: SweepPlan;
+  readonly databases: Databases;
+  readonly tasks: readonly SweepTask[];
+  /** Whether simulated runs get a folder with a report too. Default: false. */
+  readonly withReports?: boolean;
+  /** Number of runs in parallel. */
+  readonly jobs: number;
+  /** If aborted, runs in progress are stopped and not recorded. */
+  readonly signal: AbortSignal;
+  readonly onEnd: (done: FinishedTask<EvaluationResult<"figures">>) => void;
+}
+
+/** Resolves when all runs have finished or the signal was aborted. No process is left then. */
+export function runSweep(options: RunSweepOptions): Promise<void> {
+  const { dir, tasks, jobs, signal, onEnd } = options;
+  const queue = [...tasks];
+  return withWorkers({ label: dir, signal }, async (run) => {
+    const takeTasks = async (): Promise<void> => {
+      for (let task = queue.shift(); task !== undefined; task = queue.shift()) {
+        const began = performance.now();
+        const ended = await run(toRequest(options, task), "figures");
+        if (ended === null) return;
+        // The run has a result already, which a failed repetition must not replace.
+        if (options.withReports === true && ended.result === null) continue;
+        const done = {
+          ...task,
+          tookMs: Math.round(performance.now() - began),
+          dir: ended.dir === null ? null : basename(ended.dir),
+          result: ended.result,
+          ...(ended.error !== null && { error: ended.error }),
+        };
+        appendFinished(dir, done);
+        onEnd(done);
+      }
+    };
+    await Promise.all(Array.from({ length: jobs }, takeTasks));
+  });
+}
+
+function toRequest({ dir, plan, databases, withReports = false }: RunSweepOptions, task: SweepTask): RunRequest {
+  const planned = planSetting(databases, { ...plan.fixed, ...plan.settings[task.setting] }, findTaskSeed(plan, task));
+  if (!planned.ok) throw new UsageError("invalid faults:", planned.problems);
+  if (planned.value.test.simulated === true && !withReports) return { test: planned.value, kept: null };
+  // Recording messages would distort the latencies that a sweep measures.
+  return {
+    test: planned.value,
+    kept: { out: join(dir, SWEEP_FILES.runs), command: formatTaskCommand(plan, task), messages: "none" },
+  };
+}

@@ -1,0 +1,182 @@
+/** Parses options with several values each and combines them into settings. Pure. */
+
+import { toKebabCase } from "../../../checker/base/text.js";
+import { isFaultSetting, FAULT_SETTINGS } from "../../config/faults.js";
+import { type LoadedTest, requireDatabase } from "../../config/load.js";
+import {
+  formatOptions,
+  type GivenOptions,
+  NEMESIS_OPTIONS,
+  DB_OPTION,
+  TEST_OPTIONS,
+  normalizeOptions,
+} from "../../config/options.js";
+import { type PlannedTest, planTest, withOptions } from "../../config/plan.js";
+import { quoteArgument } from "../../core/quote-argument.js";
+import type { ParseResult } from "../../core/test-spec.js";
+import { type Options, type Given, readMeta } from "../../option.js";
+import { REFERENCE } from "../../reference/reference.js";
+import { findStoreSetting } from "../../reference/settings.js";
+
+export interface SweepAxis {
+  /** A field of a `Setting`. */
+  readonly flag: string;
+  readonly values: readonly string[];
+}
+
+/** Options of a test in camel case, `db`, and `set NAME` for each setting. A switch that is on has an empty value. */
+export type Setting = { readonly [field: string]: string };
+
+const SET = "set ";
+
+/** The options of its test. `db` is not among them. */
+export function toOptions(setting: Setting): GivenOptions {
+  const entries = Object.entries(setting).filter(([field]) => field !== "db");
+  const set = entries
+    .filter(([field]) => field.startsWith(SET))
+    .map(([field, value]) => [field.slice(SET.length), value]);
+  const options = entries
+    .filter(([field]) => !field.startsWith(SET))
+    .map(([field, value]) => [field, value === "" || value]);
+  return { ...Object.fromEntries(options), set: Object.fromEntries(set) };
+}
+
+/** The setting as arguments of `kvtest run`, for people to copy. */
+export const formatArguments = (setting: Setting): string =>
+  formatOptions({ db: setting["db"], ...toOptions(setting) })
+    .map(quoteArgument)
+    .join(" ");
+
+/** Whether the field says which faults a test has. */
+export const isAboutFaults = (field: string): boolean =>
+  field in NEMESIS_OPTIONS || isFaultSetting(field.slice(SET.length));
+
+/** The options of a test, without the seed and those for a cluster that is already running. */
+export const SWEPT_OPTIONS: Options = Object.fromEntries(
+  Object.entries({ ...DB_OPTION, ...TEST_OPTIONS }).filter(
+    ([name]) => !["seed", "endpoints", "nodeCommand"].includes(name),
+  ),
+);
+
+/** `given`: as on the command line. Appends a problem for each option with invalid values. */
+export function readAxes(
+  given: Given,
+  problems: string[],
+): { readonly axes: readonly SweepAxis[]; readonly fixed: Setting } {
+  const isReference = (given["db"] ?? REFERENCE) === REFERENCE;
+  const { set = {} } = normalizeOptions({ set: given["set"] }, (problem) => problems.push(problem));
+  const fields = [
+    ...Object.entries(SWEPT_OPTIONS).flatMap(([name, schema]) =>
+      name === "set" ? [] : { field: name, value: given[name], schema },
+    ),
+    ...Object.entries(set).map(([name, value]) => ({
+      field: SET + name,
+      value,
+      schema: FAULT_SETTINGS[name] ?? (isReference ? findStoreSetting(name) : undefined),
+    })),
+  ];
+  const axes: SweepAxis[] = [];
+  const fixed: { [field: string]: string } = {};
+  for (const { field, value, schema } of fields) {
+    if (value === undefined || value === false) continue;
+    const written = value === true ? "" : String(value);
+    const isRange = schema !== undefined && readMeta(schema).placeholder === "<min..max>";
+    // All expectations apply to every run. A setting may be empty.
+    const values =
+      written === "" || field === "expect" ? [written] : parseValues(written, isRange, field.startsWith(SET));
+    if ("problem" in values) problems.push(`${formatArguments({ [field]: written })}: ${values.problem}`);
+    else if (values.length > 1) axes.push({ flag: field, values });
+    else fixed[field] = values[0] ?? "";
+  }
+  return { axes, fixed };
+}
+
+/** The databases that settings name, by the value of `db`. */
+export type Databases = ReadonlyMap<string, LoadedTest>;
+
+/** Executes the code of the files that the settings name. @throws UsageError */
+export async function loadDatabases(settings: readonly Setting[]): Promise<Databases> {
+  const databases = new Map<string, LoadedTest>();
+  for (const name of new Set(settings.map(({ db = REFERENCE }) => db)))
+    databases.set(name, await requireDatabase(name));
+  return databases;
+}
+
+/** The test that `kvtest run` makes of this setting. `databases`: has its database. */
+export const planSetting = (databases: Databases, setting: Setting, seed: number): ParseResult<PlannedTest> =>
+  planTest(withOptions(databases.get(setting["db"] ?? REFERENCE)!, { ...toOptions(setting), seed }));
+
+const RANGE = /^(\d+)\.\.(\d+)(?:\/(\d+))?$/;
+
+/** Upper limit, so that a typing error does not start a sweep that takes a week. */
+export const SETTINGS_MAX = 10_000;
+
+/**
+ * Parses the values of a flag, separated by commas. `1..5` means 1, 2, 3, 4, 5 and `100..500/100` has a step of 100.
+ * `+` stands for a comma within one value: `none,partition+kill` are two values.
+ *
+ * `isRange`: values of this flag have the form a..b themselves and are not expanded. `isText`: other values may have two dots, as paths do.
+ */
+export function parseValues(
+  text: string,
+  isRange: boolean,
+  isText = false,
+): readonly string[] | { readonly problem: string } {
+  const parts = text.split(",").map((part) => part.trim());
+  // "eu=3,us=3" is a single value, and so is "read=90,write=10".
+  const values = parts.length > 1 && parts.every((part) => /^[^+]+=[^+]+$/.test(part)) ? [parts.join("+")] : parts;
+  if (values.some((value) => value === "")) return { problem: `empty value in "${text}"` };
+  const all: string[] = [];
+  for (const value of values) {
+    const match = isRange ? null : RANGE.exec(value);
+    if (match === null) {
+      if (!isRange && !isText && value.includes(".."))
+        return { problem: `invalid range: "${value}" (expected whole numbers, such as 1..5)` };
+      all.push(value.replaceAll("+", ","));
+      continue;
+    }
+    const [from, to, step] = [Number(match[1]), Number(match[2]), Number(match[3] ?? 1)];
+    if (from > to || step === 0)
+      return { problem: `invalid range: "${value}" (expected ascending numbers and a step of at least 1)` };
+    if ((to - from) / step > SETTINGS_MAX)
+      return { problem: `too many values: "${value}" (expected at most ${SETTINGS_MAX})` };
+    for (let n = from; n <= to; n += step) all.push(String(n));
+  }
+  return [...new Set(all)];
+}
+
+/** Every combination of values; the first flag varies slowest. Without axes: one empty setting. */
+export function combineSettings(axes: readonly SweepAxis[]): readonly Setting[] {
+  return axes.reduce<readonly Setting[]>(
+    (settings, { flag, values }) =>
+      settings.flatMap((setting) => values.map((value) => ({ ...setting, [flag]: value }))),
+    [{}],
+  );
+}
+
+/** `read-quorum 1, write-quorum 2`; "as given" for an empty setting. */
+export const formatSetting = (setting: Setting): string =>
+  Object.entries(setting)
+    .map(([flag, value]) => (flag.startsWith(SET) ? `${flag}=${value}` : `${toKebabCase(flag)} ${value}`))
+    .join(", ") || "as given";
+
+/** The usual symbols for quorums and replicas. */
+const SYMBOLS: { readonly [flag: string]: string } = { readQuorum: "R", writeQuorum: "W", "set replicas": "N" };
+
+/** Flags whose values say what they are. */
+const SELF_EXPLANATORY: readonly string[] = ["mode", "set consistency-level", "db", "dbImage", "workload", "isolation"];
+
+/** `R=1 W=2 partition`: the read quorum comes first, as in R + W > N, and the faults last. */
+export const formatSettingShort = (setting: Setting): string =>
+  Object.entries(setting)
+    .toSorted(([a], [b]) => rankOf(a) - rankOf(b))
+    .map(([flag, value]) => {
+      if (flag === "nemesis") return value === "none" ? "no faults" : value.replaceAll(",", "+");
+      if (SELF_EXPLANATORY.includes(flag)) return value;
+      const name = SYMBOLS[flag] ?? (flag.startsWith(SET) ? flag.slice(SET.length) : toKebabCase(flag));
+      return `${name}=${value}`;
+    })
+    .join(" ") || "this setting";
+
+const rankOf = (flag: string): number =>
+  flag === "readQuorum" ? 0 : flag === "nemesis" ? 3 : flag === "writeQuorum" ? 1 : 2;

@@ -1,0 +1,301 @@
+/**
+ * The charts of a sweep: each figure against the setting. One numeric option gives lines, two give a grid, and anything else
+ * gives bars.
+ */
+
+import type { TopLevelSpec } from "vega-lite";
+import { formatNumber, formatPercent, formatRate } from "../../../checker/base/text.js";
+import type { OperationKind } from "../../../checker/run/performance-details.js";
+import { formatLatency } from "../../../checker/run/performance-text.js";
+import { CHART_COLOURS, CHART_CONFIG, type Chart } from "../../report/chart/svg-chart.js";
+import { LOST, STALE } from "./properties.js";
+import type { SweepReport } from "./recommendation.js";
+import { formatSettingShort } from "./settings.js";
+import type { Dimension, SettingSummary } from "./summary.js";
+import { isClosedLoop } from "./sweep-plan.js";
+import { throughputOf } from "./sweep-text.js";
+
+export interface SweepChart extends Chart {
+  readonly title: string;
+}
+
+/** How a point is drawn. A zero that was only not seen must not look like a guarantee. */
+const MARKS = { measured: "circle", "or more": "triangle-up", "ruled out": "square", "not seen": "diamond" } as const;
+
+interface Value {
+  readonly value: number;
+  readonly text: string;
+  readonly mark: keyof typeof MARKS;
+}
+
+interface Figure {
+  readonly id: string;
+  readonly title: string;
+  readonly unit: string;
+  /** Null: not measured. */
+  readonly of: (setting: SettingSummary) => Value | null;
+  /** A second, dashed line. */
+  readonly p99?: Figure["of"];
+  /** How much of a grid's colour a value gets, 0..1. Default: in proportion to the largest value. */
+  readonly shade?: (value: number) => number;
+  readonly colour: string;
+}
+
+/** In the order of the page. Figures that no setting has are left out. */
+export function listSweepCharts(report: SweepReport): readonly SweepChart[] {
+  const { settings, plan, faults } = report;
+  if (settings.length < 2) return [];
+  const figures = [
+    ...(isClosedLoop(plan) ? [THROUGHPUT] : []),
+    latencyFigure("write"),
+    latencyFigure("read"),
+    propertyFigure(STALE, "Stale reads", "% of reads", (share) => [share * 100, formatPercent(share)]),
+    propertyFigure(LOST, "Lost writes", "acknowledged writes", (count) => [count, formatNumber(count)]),
+    availabilityFigure("write", faults.length > 0),
+    availabilityFigure("read", faults.length > 0),
+  ];
+  return figures
+    .filter((figure) => settings.some((one) => figure.of(one) !== null))
+    .map((figure) => {
+      const values = settings.map((one) => `${one.name}: ${figure.of(one)?.text ?? "not measured"}`);
+      const label = `${figure.title}. ${values.join("; ")}`.replaceAll("\u00a0", " ");
+      const spec = (width: number): TopLevelSpec => ({
+        config: CHART_CONFIG,
+        autosize: { type: "fit-x", contains: "padding" },
+        width,
+        ...drawFigure(figure, report, width),
+      });
+      return { id: figure.id, title: figure.title, label, spec };
+    });
+}
+
+const THROUGHPUT: Figure = {
+  id: "throughput",
+  title: "Throughput",
+  unit: "successful operations per second",
+  colour: "var(--ok)",
+  of(setting) {
+    const value = throughputOf(setting);
+    return value === null ? null : { value, text: formatRate(value), mark: "measured" };
+  },
+};
+
+function latencyFigure(kind: OperationKind): Figure {
+  const select =
+    (name: "p50" | "p99"): Figure["of"] =>
+    (setting) => {
+      const found = setting[kind].latency?.[name];
+      if (found === undefined) return null;
+      return { value: found.ms, text: formatLatency(found), mark: found.isLowerBound ? "or more" : "measured" };
+    };
+  const title = `Median latency of ${kind}s`;
+  return { id: `${kind}-latency`, title, unit: "ms", colour: "var(--ok)", of: select("p50"), p99: select("p99") };
+}
+
+const availabilityFigure = (kind: OperationKind, hasFaults: boolean): Figure => ({
+  id: `${kind}-availability`,
+  title: `Availability of ${kind}s${hasFaults ? " during faults" : ""}`,
+  unit: "% of the time",
+  colour: "var(--info)",
+  shade: (percent) => 1 - percent / 100,
+  of: ({ [kind]: { availability } }) =>
+    availability === null ? null : { value: availability * 100, text: formatPercent(availability), mark: "measured" },
+});
+
+const propertyFigure = (
+  name: string,
+  title: string,
+  unit: string,
+  convert: (amount: number) => readonly [value: number, text: string],
+): Figure => ({
+  id: name.replace(" ", "-"),
+  title,
+  unit,
+  colour: "var(--fail)",
+  of({ properties }) {
+    const { state, amount = null } = properties.find((one) => one.name === name) ?? {};
+    if (state === "guaranteed") return { value: 0, text: "ruled out", mark: "ruled out" };
+    if (state === "not seen") return { value: 0, text: state, mark: state };
+    if (state !== "violated" || amount === null) return null;
+    const [value, text] = convert(amount);
+    return { value, text, mark: "measured" };
+  },
+});
+
+/** More lines than colours would look alike. */
+const LINES_MAX = CHART_COLOURS.length;
+const GRID_COLUMNS_MAX = 7;
+
+type Drawing = Extract<TopLevelSpec, { readonly layer: unknown }>;
+
+function drawFigure(figure: Figure, report: SweepReport, width: number): Drawing {
+  const { settings, dimensions } = report;
+  const valuesOf = ({ key }: Dimension): readonly string[] => [
+    ...new Set(settings.map(({ setting }) => setting[key]!)),
+  ];
+  const numeric = dimensions
+    .filter((one) => valuesOf(one).every((value) => /^\d+(\.\d+)?$/.test(value)))
+    .sort((a, b) => Number(b.key === "writeQuorum") - Number(a.key === "writeQuorum"));
+  const [x, y] = numeric;
+  if (x !== undefined && y !== undefined && dimensions.length === 2 && valuesOf(x).length <= GRID_COLUMNS_MAX)
+    return drawGrid(figure, report, [x, y], width / valuesOf(x).length);
+  if (x !== undefined && valuesOf(x).length > 2 && settings.length / valuesOf(x).length <= LINES_MAX)
+    return drawLines(figure, settings, x);
+  return drawBars(figure, settings);
+}
+
+function drawGrid(
+  figure: Figure,
+  { settings, recommendation }: SweepReport,
+  [across, down]: readonly [Dimension, Dimension],
+  cellWidth: number,
+): Drawing {
+  const max = Math.max(...settings.map((one) => figure.of(one)?.value ?? 0));
+  const values = settings.map((one, i) => {
+    const found = figure.of(one);
+    const shade = found === null || max === 0 ? 0 : (figure.shade?.(found.value) ?? found.value / max);
+    return {
+      x: Number(one.setting[across.key]),
+      y: Number(one.setting[down.key]),
+      text: found?.text ?? "–",
+      // A rare violation must still stand out.
+      opacity: shade === 0 ? 0 : 0.1 + 0.4 * shade,
+      isRecommended: i === recommendation.setting,
+      isUnproven: found?.mark === "not seen",
+    };
+  });
+  const axis = { labelAngle: 0, domain: false, ticks: false, labelColor: "var(--ink)" } as const;
+  const encoding = {
+    x: { field: "x", type: "ordinal", axis: { ...axis, title: across.title } },
+    y: {
+      field: "y",
+      type: "ordinal",
+      sort: "descending",
+      axis: { ...axis, title: down.title.replace(/(:| \().*/, "") },
+    },
+  } as const;
+  return {
+    height: 44 * new Set(values.map(({ y }) => y)).size,
+    data: { values },
+    encoding,
+    layer: [
+      {
+        mark: { type: "rect", fill: figure.colour, stroke: "var(--line)" },
+        encoding: { fillOpacity: { field: "opacity", type: "quantitative", scale: null } },
+      },
+      {
+        transform: [{ filter: "datum.isRecommended" }],
+        mark: { type: "rect", filled: false, stroke: "var(--ink)", strokeWidth: 2 },
+      },
+      {
+        mark: { type: "text", fontSize: cellWidth < 80 ? 10 : 13 },
+        encoding: {
+          text: { field: "text" },
+          color: { condition: { test: "datum.isUnproven", value: "var(--muted)" }, value: "var(--ink)" },
+        },
+      },
+    ],
+  };
+}
+
+function drawLines(figure: Figure, settings: readonly SettingSummary[], { key, title }: Dimension): Drawing {
+  const values = settings.flatMap((one) => {
+    const { [key]: x, ...rest } = one.setting;
+    const group = Object.keys(rest).length === 0 ? "" : formatSettingShort(rest);
+    const lines = { median: figure.of(one), p99: figure.p99?.(one) ?? null };
+    return Object.entries(lines).flatMap(([line, found]) =>
+      found === null ? [] : { ...found, x: Number(x), group, line },
+    );
+  });
+  const groups = [...new Set(values.map(({ group }) => group))];
+  const marks = Object.entries(MARKS).filter(([mark]) => values.some((one) => one.mark === mark));
+  const legend = { title: null, orient: "bottom", direction: "vertical" } as const;
+  const isLabelled = groups.length === 1 && settings.length <= 6;
+  const top = figure.shade === undefined ? Math.max(...values.map(({ value }) => value)) : 100;
+  const color = {
+    field: "group",
+    type: "nominal",
+    scale: { domain: groups, range: groups.length === 1 ? [figure.colour] : CHART_COLOURS },
+    legend: groups.length === 1 ? null : { ...legend, symbolType: "stroke", symbolStrokeWidth: 3 },
+  } as const;
+  const dashes = [
+    [1, 0],
+    [4, 4],
+  ];
+  return {
+    height: 190,
+    data: { values },
+    encoding: {
+      x: { field: "x", type: "ordinal", axis: { title, labelAngle: 0, labelOverlap: true, labelColor: "var(--ink)" } },
+      y: {
+        field: "value",
+        type: "quantitative",
+        scale: { domain: [0, top === 0 ? 1 : top * 1.15] },
+        axis: { title: figure.unit, tickCount: 4, ...(top === 0 && { values: [0], format: "d" }) },
+      },
+    },
+    layer: [
+      {
+        mark: { type: "line" },
+        encoding: {
+          color,
+          // Lines often coincide, so the one below is wider.
+          strokeWidth: {
+            field: "group",
+            type: "ordinal",
+            scale: { domain: groups, range: groups.map((_, i) => (i === 0 && groups.length > 1 ? 5 : 2)) },
+            legend: null,
+          },
+          strokeDash: {
+            field: "line",
+            type: "nominal",
+            scale: { domain: ["median", "p99"], range: dashes },
+            legend: figure.p99 === undefined ? null : { ...legend, symbolType: "stroke" },
+          },
+        },
+      },
+      {
+        mark: { type: "point", filled: true, size: 60, opacity: 1 },
+        encoding: {
+          color,
+          shape: {
+            field: "mark",
+            type: "nominal",
+            scale: { domain: marks.map(([mark]) => mark), range: marks.map(([, shape]) => shape) },
+            legend: marks.every(([mark]) => mark === "measured")
+              ? null
+              : { ...legend, symbolFillColor: "var(--muted)" },
+          },
+        },
+      },
+      {
+        transform: [{ filter: isLabelled ? "datum.line === 'median'" : "false" }],
+        mark: { type: "text", dy: -12, fontSize: 11, color: "var(--ink)" },
+        encoding: { text: { field: "text" } },
+      },
+    ],
+  };
+}
+
+function drawBars(figure: Figure, settings: readonly SettingSummary[]): Drawing {
+  const values = settings.map((one) => ({ name: one.name, ...(figure.of(one) ?? { value: 0, text: "not measured" }) }));
+  const top = Math.max(...values.map(({ value }) => value));
+  return {
+    height: 24 * values.length,
+    data: { values },
+    encoding: {
+      y: {
+        field: "name",
+        type: "nominal",
+        sort: null,
+        axis: { title: null, labelColor: "var(--ink)", labelLimit: 180 },
+      },
+      // The room on the right is for the labels.
+      x: { field: "value", type: "quantitative", scale: { domain: [0, top === 0 ? 1 : top * 1.45] }, axis: null },
+    },
+    layer: [
+      { mark: { type: "bar", height: 14, color: figure.colour } },
+      { mark: { type: "text", align: "left", dx: 5, color: "var(--ink)" }, encoding: { text: { field: "text" } } },
+    ],
+  };
+}

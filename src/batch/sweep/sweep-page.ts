@@ -1,0 +1,156 @@
+/** Renders a sweep: the recommendation, each figure against the setting, and the tables behind them. */
+
+import { formatCount, formatNumber } from "../../../checker/base/text.js";
+import { FEW_SAMPLES_NOTE, formatLatency } from "../../../checker/run/performance-text.js";
+import { capitalize, formatList } from "../../report/chart/format.js";
+import { type Content, html, type Html } from "../../report/chart/html.js";
+import { renderChart } from "../../report/chart/svg-chart.js";
+import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";
+import { NONE, renderExperimentPage, renderExperimentTable, renderSection } from "../page.js";
+import type { Property } from "./properties.js";
+import type { SweepReport } from "./recommendation.js";
+import { formatArguments } from "./settings.js";
+import type { KindSummary, SettingSummary } from "./summary.js";
+import { listSweepCharts } from "./sweep-charts.js";
+import { isClosedLoop, type SweepPlan, formatTaskCommand } from "./sweep-plan.js";
+import { formatAvailability, formatPercentiles, formatThroughput } from "./sweep-text.js";
+
+/** Two charts fit side by side on a wide page, and one on a phone. */
+const CHART_WIDTHS = { wide: 570, narrow: 360 } as const;
+
+export async function renderSweep(report: SweepReport): Promise<string> {
+  const { settings, plan, recommendation, finished, planned, faults, database } = report;
+  const [first = "", ...others] = recommendation.sentences;
+  const charts: Html[] = [];
+  for (const chart of listSweepCharts(report))
+    charts.push(
+      html`<figure><figcaption><h3>${chart.title}</h3></figcaption>${await renderChart(chart, CHART_WIDTHS)}</figure>`,
+    );
+  const folders = settings.flatMap((setting) => setting.folders);
+  return renderExperimentPage({
+    kind: "sweep",
+    name: database,
+    status: recommendation.setting === null ? "unknown" : "valid",
+    title: recommendation.title,
+    cause: html`<p>${first}</p>${others.map((sentence) => html`<p class="more">${sentence}</p>`)}`,
+    facts: [
+      formatCount(settings.length, "setting"),
+      finished < planned ? `${formatNumber(finished)} of ${formatCount(planned, "run")}` : formatCount(planned, "run"),
+      faults.length === 0 ? "no faults" : `faults: ${formatList(faults)}`,
+      html`<code>${formatArguments(plan.fixed)}</code>`,
+    ],
+    sections: [
+      ...(charts.length === 0
+        ? []
+        : [
+            renderSection(
+              "charts",
+              "Figures by setting",
+              describeCharts(report),
+              html`<div class="charts">${charts}</div>`,
+            ),
+          ]),
+      renderSection("settings", "Settings", SETTINGS_NOTE, renderSettings(report)),
+      ...renderParts("faults", "By fault", FAULTS_NOTE, settings, (one) =>
+        one.byFaults.map(({ name, read, write }) => [name, renderInFaults(write, read)]),
+      ),
+      ...renderParts("datacenters", "By data centre", DATACENTERS_NOTE, settings, (one) =>
+        one.datacenters.map(({ name, read, write }) => [name, renderPlace(write, read)]),
+      ),
+      renderSection(
+        "repeat",
+        "Repeat this sweep",
+        null,
+        html`<pre tabindex="0">${plan.command}</pre>${
+          folders.length === 0
+            ? null
+            : html`<details><summary>${formatCount(folders.length, "report")} of single runs</summary><ul class="plain">${folders.map(
+                (dir) => html`<li><a href="runs/${dir}/report.html">${dir}</a></li>`,
+              )}</ul></details>`
+        }`,
+      ),
+    ],
+  });
+}
+
+const describeCharts = ({ plan }: SweepReport): string =>
+  `Latencies are without faults, on ${plan.fixed["simulate"] === undefined ? "this machine" : "a simulated network"}. Availability is the share of the time in which a client was served, averaged over the runs with faults.`;
+
+const SETTINGS_NOTE = `Guaranteed: the database's promise or its quorums rule a violation out. Not seen: these runs had none, but others may. A read is stale if it missed an acknowledged write. > marks a percentile among timeouts, ${FEW_SAMPLES_NOTE}.`;
+const FAULTS_NOTE = "Availability and 99th percentile of the latency while the faults were active.";
+const DATACENTERS_NOTE = "Latency (p50 / p99) and availability for the clients in each data centre.";
+
+function renderSettings({ settings, plan, recommendation }: SweepReport): Html {
+  const numbers = [
+    ...(isClosedLoop(plan) ? ["Throughput"] : []),
+    "Write p50 / p99",
+    "Read p50 / p99",
+    "Writes available",
+    "Reads available",
+  ];
+  const properties = (settings[0]?.properties ?? []).map(({ name }) => ({ title: capitalize(name) }));
+  const tags = new Map([
+    [recommendation.setting, "recommended"],
+    [recommendation.unproven, "best, but unproven"],
+    [recommendation.alternative, "more available"],
+  ]);
+  return renderExperimentTable(
+    "Settings",
+    [{ title: "Setting" }, ...numbers.map((title) => ({ title, isNumber: true })), ...properties],
+    settings.map((one, i) => [
+      html`${one.name}${tags.has(i) ? html` <mark>${tags.get(i)!}</mark>` : null}${renderNote(one.meaning)}${
+        one.runs < one.planned ? renderNote(`${one.runs} of ${formatCount(one.planned, "run")}`) : null
+      }${one.problems.slice(0, 1).map((problem) => html`<details><summary>inconclusive run</summary>${renderNote(problem)}</details>`)}`,
+      ...(isClosedLoop(plan) ? [formatThroughput(one) ?? NONE] : []),
+      ...[one.write, one.read].map(({ latency }) => formatPercentiles(latency) ?? NONE),
+      ...[one.write, one.read].map((kind) => formatAvailability(kind) ?? NONE),
+      ...one.properties.map((property) => renderProperty(property, plan)),
+    ]),
+  );
+}
+
+const renderNote = (text: string): Html | null => (text === "" ? null : html`<small>${text}</small>`);
+
+function renderProperty({ state, text, detail, amount, example }: Property, plan: SweepPlan): Html {
+  if (state === "guaranteed" || state === "met")
+    return html`<span class="verdict valid">${renderVerdictIcon("valid")} ${text}</span>${renderNote(detail)}`;
+  if (example === null) return html`<span class="none">${text}</span>${renderNote(detail)}`;
+  const label = html`<span class="verdict invalid">${renderVerdictIcon("invalid")} violated</span>`;
+  const facts = renderNote(amount === null || detail === "" ? text : `${text}: ${detail}`);
+  if (example.dir !== null) return html`<a href="runs/${example.dir}/report.html">${label}</a>${facts}`;
+  const command = formatTaskCommand(plan, example);
+  return html`<details><summary>${label}</summary><pre tabindex="0">${command}</pre></details>${facts}`;
+}
+
+/** A table with a column for each part that the settings have; nothing if they have none. */
+function renderParts(
+  id: string,
+  title: string,
+  note: string,
+  settings: readonly SettingSummary[],
+  partsOf: (setting: SettingSummary) => readonly (readonly [name: string, cell: Content])[],
+): readonly Html[] {
+  const parts = settings.map((one) => new Map(partsOf(one)));
+  const names = [...new Set(parts.flatMap((own) => [...own.keys()]))];
+  if (names.length === 0) return [];
+  const rows = settings.map((one, i) => [one.name, ...names.map((name) => parts[i]!.get(name) ?? NONE)]);
+  const columns = ["Setting", ...names].map((name) => ({ title: name }));
+  return [renderSection(id, title, note, renderExperimentTable(title, columns, rows))];
+}
+
+function renderInFaults(write: KindSummary, read: KindSummary): Html {
+  return renderKinds([write, read], (kind) => {
+    const p99 = (kind.latencyInFaults ?? kind.latency)?.p99;
+    return [formatAvailability(kind), p99 === undefined ? null : formatLatency(p99)];
+  });
+}
+
+const renderPlace = (...kinds: readonly Pick<KindSummary, "latency" | "availability">[]): Html =>
+  renderKinds(kinds, (kind) => [formatPercentiles(kind.latency), formatAvailability(kind)]);
+
+/** `kinds`: writes, then reads. */
+const renderKinds = <Kind>(kinds: readonly Kind[], describe: (kind: Kind) => readonly (string | null)[]): Html =>
+  html`${kinds.map((kind, i) => {
+    const text = describe(kind).filter((part) => part !== null);
+    return html`<div><span class="none">${i === 0 ? "writes" : "reads"}</span> ${text.join(", ") || "not measured"}</div>`;
+  })}`;

@@ -1,0 +1,161 @@
+/**
+ * The folder of a sweep: its plan and the list of finished runs. A resumed sweep writes to the folder, which may come from
+ * somebody else, so a folder with links in it is refused.
+ */
+
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import * as z from "zod";
+import { parseJson } from "../../../checker/base/json.js";
+import { errorMessage } from "../../../checker/base/text.js";
+import { REFERENCE } from "../../reference/reference.js";
+import { formatRunId, writeJson } from "../../run/create-run.js";
+import { type Setting, formatArguments } from "./settings.js";
+
+export const SWEEP_FILES = {
+  plan: "plan.json",
+  /** One line per finished run, in order of completion. */
+  done: "done.jsonl",
+  /** Contains the folders of the runs. */
+  runs: "runs",
+  summary: "sweep.json",
+  page: "sweep.html",
+} as const;
+
+export interface SweepPlan {
+  readonly format: 1;
+  readonly id: string;
+  readonly version: string;
+  readonly startedAt: string;
+  /** The command line that repeats the sweep. */
+  readonly command: string;
+  /** The flags of all runs. */
+  readonly fixed: Setting;
+  /** The flags with several values. */
+  readonly axes: readonly string[];
+  readonly settings: readonly Setting[];
+  /**
+   * Runs per setting. Run n of every setting uses seed + n, so that settings are compared with the same random draws.
+   */
+  readonly repeat: number;
+  readonly seed: number;
+}
+
+/** One run of the plan. */
+export interface SweepTask {
+  readonly setting: number;
+  readonly repeat: number;
+}
+
+export interface FinishedTask<Result = unknown> extends SweepTask {
+  /** The run's folder within `runs/`; null if the run was simulated, or its folder was not kept. */
+  readonly dir: string | null;
+  readonly tookMs: number;
+  /** What was kept of the run; null if it failed, for the reason in `error`. */
+  readonly result: Result | null;
+  readonly error?: string;
+}
+
+const setting = z.record(z.string().regex(/^(?:[A-Za-z]+|set [\w.-]+)$/), z.string());
+const plan = z.object({
+  format: z.literal(1),
+  id: z.string(),
+  version: z.string(),
+  startedAt: z.string(),
+  command: z.string(),
+  fixed: setting,
+  axes: z.array(z.string()),
+  settings: z.array(setting).min(1),
+  repeat: z.int().positive(),
+  seed: z.int().nonnegative(),
+});
+const finishedTask = <Result>(result: z.ZodType<Result>) =>
+  z.object({
+    setting: z.int().nonnegative(),
+    repeat: z.int().nonnegative(),
+    dir: z
+      .string()
+      .regex(/^[\w+][\w.+-]*$/)
+      .nullable(),
+    tookMs: z.number(),
+    result: result.nullable(),
+    error: z.string().exactOptional(),
+  });
+
+export function createSweep(
+  out: string,
+  of: Omit<SweepPlan, "format" | "id" | "startedAt">,
+): { dir: string; plan: SweepPlan } {
+  const startedAt = new Date();
+  const first = formatRunId(startedAt, ["sweep", ...of.axes.map((axis) => axis.replace(/^set /, ""))]);
+  mkdirSync(out, { recursive: true });
+  for (let n = 1; ; n++) {
+    const id = n === 1 ? first : `${first}-${n}`;
+    const dir = join(out, id);
+    if (existsSync(dir)) continue;
+    mkdirSync(join(dir, SWEEP_FILES.runs), { recursive: true });
+    const whole: SweepPlan = { format: 1, id, startedAt: startedAt.toISOString(), ...of };
+    writePlan(dir, whole);
+    return { dir, plan: whole };
+  }
+}
+
+export const writePlan = (dir: string, plan: SweepPlan): void => writeJson(join(dir, SWEEP_FILES.plan), plan);
+
+/** Returns a problem if the folder does not contain a sweep. */
+export function readPlan(dir: string): SweepPlan | { readonly problem: string } {
+  const file = join(dir, SWEEP_FILES.plan);
+  if (!existsSync(file)) return { problem: `${file}: no such file` };
+  const unsafe = readdirSync(dir, { withFileTypes: true }).find((entry) => !entry.isFile() && !entry.isDirectory());
+  if (unsafe !== undefined) return { problem: `${join(dir, unsafe.name)}: expected a regular file or a directory` };
+  try {
+    const parsed = plan.safeParse(JSON.parse(readFileSync(file, "utf8")));
+    if (parsed.success) return parsed.data;
+    return {
+      problem: `${file}: ${parsed.error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`).join("; ")}`,
+    };
+  } catch (error) {
+    return { problem: `${file}: ${errorMessage(error)}` };
+  }
+}
+
+/**
+ * The finished tasks with results of this form. Skips invalid lines, such as an incomplete last one, left by a killed
+ * process. If a task was repeated, the last result counts.
+ */
+export function readFinished<Result>(dir: string, result: z.ZodType<Result>): readonly FinishedTask<Result>[] {
+  const file = join(dir, SWEEP_FILES.done);
+  if (!existsSync(file)) return [];
+  const schema = finishedTask(result);
+  const byTask = new Map<string, FinishedTask<Result>>();
+  for (const line of readFileSync(file, "utf8").split("\n")) {
+    const parsed = schema.safeParse(parseJson(line));
+    if (parsed.success) byTask.set(taskId(parsed.data), parsed.data);
+  }
+  return [...byTask.values()];
+}
+
+export const findTaskSeed = ({ seed }: SweepPlan, { repeat }: SweepTask): number => (seed + repeat) % 2 ** 32;
+
+/** The command that repeats one run of the plan. */
+export const formatTaskCommand = (plan: SweepPlan, task: SweepTask): string =>
+  `npx kvtest run ${formatArguments({ db: REFERENCE, ...plan.fixed, ...plan.settings[task.setting], seed: String(findTaskSeed(plan, task)) })}`;
+
+/** Whether each client sends its next operation at once. Otherwise the throughput is only the rate that was asked for. */
+export const isClosedLoop = ({ fixed }: Pick<SweepPlan, "fixed">): boolean => fixed["rate"] === "max";
+
+const taskId = ({ setting, repeat }: SweepTask): string => `${setting} ${repeat}`;
+
+export const appendFinished = (dir: string, one: FinishedTask): void =>
+  appendFileSync(join(dir, SWEEP_FILES.done), `${JSON.stringify(one)}\n`);
+
+/**
+ * The runs without a result, including failed ones. Repetitions are the outer loop, so that an interrupted sweep
+ * covers every setting, and a temporarily slow machine affects all settings alike.
+ */
+export function remainingTasks({ settings, repeat }: SweepPlan, done: readonly FinishedTask[]): readonly SweepTask[] {
+  const finished = new Set(done.filter(({ result }) => result !== null).map(taskId));
+  return Array.from({ length: repeat }, (_, n) => settings.map((__, setting) => ({ setting, repeat: n })))
+    .flat()
+    .filter((task) => !finished.has(taskId(task)));
+}

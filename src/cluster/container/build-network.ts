@@ -1,0 +1,61 @@
+/**
+ * Runs a step of a build in a network of its own, so that it cannot reach the services on 127.0.0.1 of this machine.
+ * Compilers download libraries, so slirp4netns connects it to the outside, as it does for podman without root.
+ */
+
+import { once } from "node:events";
+import { closeSync, openSync } from "node:fs";
+import { execa } from "execa";
+import { findExecutable } from "../../../nemesis/host/run-program.js";
+
+/** Reserved for documentation, so it hides no real network. */
+const SUBNET = "--cidr=198.51.100.0/24";
+/** slirp4netns passes queries on to the name server of this machine, which may listen on its loopback. */
+export const RESOLV_CONF = "nameserver 198.51.100.3\n";
+
+/** The first line of the output says that the namespaces exist. The command starts when its input ends. */
+const AWAIT_NETWORK = 'PATH=$PATH:/usr/sbin:/sbin ip link set lo up; echo; read -r _; exec "$@"';
+const END_WITH_PARENT = ["--pdeathsig", "KILL"];
+
+export interface StepResult {
+  readonly failed: boolean;
+  readonly output: string;
+}
+
+/** In a PID namespace, everything that the command starts ends with it, and with this process. */
+export async function runContained(words: readonly string[]): Promise<StepResult> {
+  const unshare = ["unshare", "--map-root-user", "--net", "--pid", "--kill-child", "--mount-proc"];
+  const args = [...END_WITH_PARENT, ...unshare, "sh", "-c", AWAIT_NETWORK, "sh", ...words];
+  const step = execa("setpriv", args, { reject: false, all: true });
+  await Promise.race([once(step.stdout, "data"), step]);
+  const connect = [
+    "slirp4netns",
+    "--configure",
+    SUBNET,
+    "--disable-host-loopback",
+    "--ready-fd=3",
+    String(step.pid),
+    "tap0",
+  ];
+  const slirp = execa("setpriv", [...END_WITH_PARENT, ...connect], {
+    reject: false,
+    stdio: ["ignore", "ignore", "pipe", "pipe"],
+  });
+  await Promise.race([once(slirp.stdio[3], "data"), slirp]);
+  step.stdin.end();
+  const { failed, all } = await step;
+  slirp.kill("SIGKILL");
+  await slirp;
+  return { failed, output: all };
+}
+
+/** Why steps cannot reach other machines; null: they can. */
+export function explainOfflineBuild(): string | null {
+  if (findExecutable("slirp4netns") === null) return "slirp4netns is not installed";
+  try {
+    closeSync(openSync("/dev/net/tun", "r+"));
+    return null;
+  } catch {
+    return "this user cannot open /dev/net/tun";
+  }
+}

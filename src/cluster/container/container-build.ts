@@ -1,0 +1,212 @@
+/** Carries out a Dockerfile without its base image: copies its files, and builds them with the programs of this machine. */
+
+import * as fs from "node:fs";
+import { createRequire } from "node:module";
+import { basename, dirname, join, relative } from "node:path";
+import { explainOfflineBuild, RESOLV_CONF, runContained } from "./build-network.js";
+import { locateCache } from "./container-image.js";
+import * as root from "./container-root.js";
+import { type Build, type BuildStep, locateDockerfile, type Stage } from "./dockerfile.js";
+import { ProgramError } from "../installed-program.js";
+
+/** A file, folder or link, and its place in a layer. */
+export interface Copy {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** Results of kvtest, and what belongs to this machine. They are copied only if they are named. */
+const NOT_COPIED = /^(?:runs|\.git|node_modules|__pycache__|kvtest\.config\.\w+)$/;
+const isEnvironment = (folder: string): boolean =>
+  ["pyvenv.cfg", "CACHEDIR.TAG", "conda-meta"].some((name) => fs.existsSync(join(folder, name)));
+
+/** A file, or a folder with everything in it that `isWanted`. */
+export function listCopies(from: string, to: string, isWanted = isProjectFile): readonly Copy[] {
+  const names = fs.lstatSync(from).isDirectory() ? fs.readdirSync(from) : [];
+  const inside = names.filter((name) => isWanted(join(from, name)));
+  return [{ from, to }, ...inside.flatMap((name) => listCopies(join(from, name), join(to, name), isWanted))];
+}
+
+const isProjectFile = (path: string): boolean => !NOT_COPIED.test(basename(path)) && !isEnvironment(path);
+
+/** Changes whenever the result of copying does. */
+export const describeCopies = (copies: readonly Copy[]): unknown =>
+  copies.map(({ from, to }) => {
+    const status = fs.lstatSync(from);
+    return status.isDirectory() ? to : [from, to, status.size, status.ctimeMs];
+  });
+
+export function copyFiles(copies: readonly Copy[], layer: string): void {
+  for (const { from, to } of copies) {
+    const status = fs.lstatSync(from);
+    createFolder(layer, status.isDirectory() ? to : dirname(to));
+    if (!status.isFile() && !status.isSymbolicLink()) continue;
+    const target = join(layer, to);
+    fs.rmSync(target, { force: true, recursive: true });
+    if (status.isSymbolicLink()) fs.symlinkSync(fs.readlinkSync(from), target);
+    else {
+      fs.copyFileSync(from, target);
+      fs.chmodSync(target, (status.mode & 0o777) | 0o600);
+    }
+  }
+}
+
+/** Replaces links on the way, which could lead out of the layer. */
+function createFolder(layer: string, path: string): void {
+  if (path === "/") return;
+  createFolder(layer, dirname(path));
+  const folder = join(layer, path);
+  if (fs.lstatSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return;
+  fs.rmSync(folder, { force: true });
+  fs.mkdirSync(folder);
+}
+
+/** `pattern`: relative to the folder, with * and ? in any part. */
+function matchPaths(folder: string, pattern: string): readonly string[] {
+  const match = (paths: readonly string[], part: string): readonly string[] => {
+    if (!/[*?[]/.test(part)) return paths.map((path) => join(path, part));
+    const name = new RegExp(
+      `^${part
+        .replace(/[.+^$(){}|]/g, "\\$&")
+        .replaceAll("*", ".*")
+        .replaceAll("?", ".")}$`,
+    );
+    const list = (path: string) => fs.readdirSync(path).filter((one) => name.test(one));
+    return paths.filter(root.isFolder).flatMap((path) => list(path).map((one) => join(path, one)));
+  };
+  return join("/", pattern).split("/").reduce(match, [folder]).filter(fs.existsSync);
+}
+
+/** What the machine is expected to have already, and what needs no doing for one user. */
+const INSTALLERS = [
+  "apt(?:-get)?|apk|yum|dnf|microdnf|dpkg|update-ca-certificates",
+  "(?:python[\\d.]* -m |\\S*/)?(?:pip[\\d.]*|venv|virtualenv)|uv|poetry|pipenv|conda",
+  "(?:npm|yarn|pnpm) (?:install|ci|i|add|prune|cache)|yarn(?= *(?:$|[&;]|--))|corepack",
+  "useradd|adduser|groupadd|addgroup|usermod|chown|chgrp|setcap",
+];
+const INSTALLATION = new RegExp(
+  String.raw`(^|&&|\|\||;|\n)\s*(?:\w+=\S* +)*(?:${INSTALLERS.join("|")})(?=\s|$)(?:'[^']*'|"[^"]*"|>&|[^&;|\n])*`,
+  "g",
+);
+/** Without these steps an old program would be tested, or none. */
+const COMPILER = /\b(?:build|make|cmake|gcc|g\+\+|clang|javac|mvnw?|gradlew?|tsc|dotnet|go|cargo)(?:\s|$)/;
+/** Kept between builds. */
+const CACHES = "/.cache";
+
+export interface BuiltLayer {
+  readonly layer: string;
+  /** What was left out, for the user. */
+  readonly notes: readonly string[];
+}
+
+/** `say` is called before anything that can take long. @throws ProgramError if a file is missing or a compiler fails */
+export async function buildOnMachine(build: Build, stage: Stage, say: (text: string) => void): Promise<BuiltLayer> {
+  const { context } = build;
+  const file = relative(".", locateDockerfile(build));
+  const isIgnored = readIgnored(context);
+  const modules = join(context, "node_modules");
+  const trees = root.listProgramTrees([modules]);
+  const offline = explainOfflineBuild();
+
+  const listStep = (step: BuildStep & { kind: "copy" }, from: string, layer: string | null): readonly Copy[] =>
+    step.sources.flatMap((source) => {
+      const matches = matchPaths(from, source);
+      if (matches.length === 0 && step.from === null && !/[*?]/.test(source))
+        throw new ProgramError(`${file}, line ${step.line}: ${join(relative(".", from), source)} does not exist`);
+      const isInto = step.to.endsWith("/") || (layer !== null && root.isFolder(join(layer, step.to)));
+      const isWanted = step.from === null ? (path: string) => isProjectFile(path) && !isIgnored(path) : () => true;
+      return matches.flatMap((path) => {
+        const to = join("/", step.to, isInto && !root.isFolder(path) ? basename(path) : "").replace(/(?<=.)\/$/, "");
+        return listCopies(step.from === null ? fs.realpathSync(path) : path, to, isWanted);
+      });
+    });
+
+  const run = async (step: BuildStep & { kind: "run" }, folder: string): Promise<string | null> => {
+    const isShell = step.words[0] === "/bin/sh";
+    const script = (isShell ? step.words[2]! : step.words.join(" ")).replace(INSTALLATION, "$1 true ");
+    if (/^(?:\s|&&|;|true|rm -\w+(?: \/(?:var|tmp|root)\S*)+)*$/.test(script)) return null;
+    const shown = script.replace(/\s+/g, " ").trim();
+    if (COMPILER.test(script)) say(`${file}, line ${step.line}: ${shown.slice(0, 100)}`);
+    const machine = join(folder, "machine");
+    fs.rmSync(machine, { recursive: true, force: true });
+    root.linkMachine(machine, trees, [join(folder, "files")]);
+    fs.mkdirSync(join(machine, CACHES), { recursive: true });
+    // It is a link to the file of this machine.
+    fs.rmSync(join(machine, "etc/resolv.conf"), { force: true });
+    fs.writeFileSync(join(machine, "etc/resolv.conf"), RESOLV_CONF);
+    const { PATH: path = process.env["PATH"], ...env } = step.env;
+    const volumes = [[join(locateCache(), "compilers"), CACHES] as const];
+    const at = { layers: [machine], folder, workdir: step.workdir, path: `${path}:${root.STAND_INS}`, trees, volumes };
+    // Compilers download libraries, so they keep the proxies.
+    const proxies = Object.entries(process.env).filter(([name]) => /^(?:https?|all)_proxy$/i.test(name));
+    const caches = ["XDG_CACHE_HOME", "GOMODCACHE", "CARGO_HOME", "npm_config_cache"].map((name) => [
+      name,
+      join(CACHES, name),
+    ]);
+    const assignments = [...proxies, ...caches, ...Object.entries({ GOFLAGS: "-modcacherw", ...env })];
+    const words = [...assignments.map((pair) => pair.join("=")), ...(isShell ? ["sh", "-c", script] : step.words)];
+    const { failed, output } = await runContained([...root.enterRoot(at), "env", ...words]);
+    if (!failed) return null;
+    const lines = output.trim().split("\n");
+    const problem = `${file}, line ${step.line} failed with the programs of this machine${offline === null ? "" : ` and without a network (${offline})`}`;
+    if (COMPILER.test(script)) throw new ProgramError([`${problem}: ${shown}`, ...lines.slice(-10)].join("\n    "));
+    return `${problem}, and was skipped: ${lines.at(-1)}`;
+  };
+
+  const buildStage = async ({ steps }: Stage): Promise<BuiltLayer> => {
+    const sources = new Map<Stage | null, BuiltLayer>([[null, { layer: context, notes: [] }]]);
+    for (const step of steps)
+      if (step.kind === "copy" && step.from !== null && !sources.has(step.from))
+        sources.set(step.from, await buildStage(step.from));
+    const describe = (step: BuildStep): unknown =>
+      step.kind === "copy" ? describeCopies(listStep(step, sources.get(step.from)!.layer, null)) : step;
+    const cached = await findStage([steps.map(describe), trees, offline], async (folder, layer) => {
+      const notes: (string | null)[] = [];
+      for (const step of steps) {
+        if (step.kind === "workdir") createFolder(layer, step.path);
+        if (step.kind === "foreign") notes.push(`${file}, line ${step.line} was skipped: it copies from elsewhere`);
+        if (step.kind === "run") notes.push(await run(step, folder));
+        if (step.kind !== "copy") continue;
+        const copies = listStep(step, sources.get(step.from)!.layer, layer);
+        copyFiles(copies, layer);
+        // In the place of `npm install`.
+        for (const { from, to } of copies) {
+          const [own, link] = [join(dirname(from), "node_modules"), join(layer, dirname(to), "node_modules")];
+          if (basename(from) !== "package.json" || own !== modules || !root.isFolder(own)) continue;
+          fs.rmSync(link, { force: true, recursive: true });
+          fs.symlinkSync(join(root.MACHINE, own), link);
+        }
+      }
+      return notes.filter((note) => note !== null);
+    });
+    return { ...cached, notes: [...[...sources.values()].flatMap(({ notes }) => notes), ...cached.notes] };
+  };
+  return buildStage(stage);
+}
+
+/** `create` fills the layer and resolves with the notes. */
+async function findStage(
+  content: unknown,
+  create: (folder: string, layer: string) => Promise<readonly string[]>,
+): Promise<BuiltLayer> {
+  const cached = await root.findCached(content, async (folder) => {
+    fs.mkdirSync(join(folder, "files"));
+    fs.writeFileSync(join(folder, "notes"), (await create(folder, join(folder, "files"))).join("\n"));
+  });
+  const notes = fs.readFileSync(join(cached, "notes"), "utf8").split("\n");
+  return { layer: join(cached, "files"), notes: notes.filter((note) => note !== "") };
+}
+
+/** Whether .dockerignore excludes a path. */
+function readIgnored(context: string): (path: string) => boolean {
+  const file = join(context, ".dockerignore");
+  if (!fs.existsSync(file)) return () => false;
+  const require = createRequire(import.meta.url);
+  const create = require("@balena/dockerignore") as typeof import("@balena/dockerignore").default;
+  const text = fs.readFileSync(file, "utf8");
+  const rules = create({ ignorecase: false }).add(text);
+  // An exception may be for a file in an excluded folder.
+  const hasExceptions = /^!.*\//m.test(text);
+  const real = fs.realpathSync(context);
+  return (path) => rules.ignores(relative(real, path)) && !(hasExceptions && root.isFolder(path));
+}

@@ -1,0 +1,329 @@
+/**
+ * Takes programs from a container image, for databases that are not installed.
+ *
+ * Nodes do not run in containers. The file system of the image is copied to a cache, and every program is an ordinary process
+ * that has this copy as its root directory. So faults, networks and logs are the same as for installed programs, and all
+ * mounts end with the process.
+ *
+ * An image is untrusted: its links, permissions and environment must not affect anything outside of it.
+ */
+
+import { createHash, randomUUID } from "node:crypto";
+import { chmodSync, existsSync, lstatSync, mkdirSync, readlinkSync, renameSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { basename, dirname, join, relative } from "node:path";
+import { execa } from "execa";
+import { AS_USER, canChangeUser } from "../../../nemesis/host/privileges.js";
+import { findExecutable } from "../../../nemesis/host/run-program.js";
+import { runAtEnd } from "../../../nemesis/host/run-at-end.js";
+import { errorMessage } from "../../../checker/base/text.js";
+import { listProgramFolders, ProgramError } from "../installed-program.js";
+import { type Build, type ImageConfig, locateDockerfile, readTcpPorts } from "./dockerfile.js";
+import { quoteArgument } from "../../core/quote-argument.js";
+
+export interface ContainerImage extends ImageConfig {
+  /** As the user named it. */
+  readonly name: string;
+  /** Identifies its content: 64 hexadecimal digits. */
+  readonly id: string;
+  /** The environment that it sets for its programs, without PATH. */
+  readonly env: { readonly [name: string]: string };
+  /** The directories of its PATH. */
+  readonly path: readonly string[];
+  /** The copy of its file system. */
+  readonly root: string;
+}
+
+export const locateCache = (): string => join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "kvtest");
+
+/** In the order of preference. */
+export const CONTAINER_ENGINES = ["docker", "podman"];
+/** Names of processor architectures in images, where Node.js has another one. */
+const ARCHITECTURES: { readonly [name: string]: string } = { x64: "amd64", ppc64: "ppc64le" };
+
+/** Of images without PATH. */
+const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+const IMAGES_VARIABLE = "KVTEST_IMAGES";
+/** By what was asked for: the image, or why there is none. Written by `exportImages`. */
+const opened = new Map(
+  JSON.parse(process.env[IMAGES_VARIABLE] ?? "[]") as readonly [string, ContainerImage | string][],
+);
+
+/** The environment with which another process of kvtest needs no container engine for the images that were asked for. */
+export const exportImages = (): { readonly [name: string]: string } => ({
+  [IMAGES_VARIABLE]: JSON.stringify([...opened]),
+});
+
+async function openOnce(key: string, open: () => Promise<ContainerImage>): Promise<ContainerImage> {
+  const image =
+    opened.get(key) ??
+    (await open().catch((error: unknown) => {
+      if (error instanceof ProgramError) return error.message;
+      throw error;
+    }));
+  opened.set(key, image);
+  if (typeof image === "string") throw new ProgramError(image);
+  return image;
+}
+
+/** Pulls the image if necessary. `say` is called before anything that can take long. @throws ProgramError */
+export const openImage = (name: string, say: (text: string) => void): Promise<ContainerImage> =>
+  openOnce(name, () => copyImage(name, say));
+
+/** The same for the image of a Dockerfile. The engine keeps the latest one, as kvtest-build:ID. */
+export const buildImage = (build: Build, say: (text: string) => void): Promise<ContainerImage> => {
+  const id = createHash("sha256").update(JSON.stringify(build)).digest("hex").slice(0, 16);
+  return openOnce(id, async () => {
+    const [file, tag] = [relative(".", locateDockerfile(build)), `localhost/kvtest-build:${id}`];
+    const target = build.target === undefined ? [] : ["--target", build.target];
+    const args = Object.entries(build.args ?? {}).flatMap((pair) => ["--build-arg", pair.join("=")]);
+    const problems: string[] = [];
+    for (const engine of requireEngines(file)) {
+      say(`building ${file} with ${engine}`);
+      const words = [
+        "build",
+        "--force-rm",
+        "--tag",
+        tag,
+        "--file",
+        locateDockerfile(build),
+        ...target,
+        ...args,
+        build.context,
+      ];
+      const problem = await execa(engine, words).then(() => null, quoteError);
+      if (problem === null) return copyImage(tag, say, [engine]);
+      problems.push(`${engine}: ${problem}`);
+    }
+    throw new ProgramError(problems.join("; "));
+  });
+};
+
+async function copyImage(
+  name: string,
+  say: (text: string) => void,
+  engines?: readonly string[],
+): Promise<ContainerImage> {
+  if (process.platform !== "linux") throw new ProgramError(`${name}: the programs of container images require Linux`);
+  const { engine, Id, Architecture, Config } = await findImage(name, say, engines ?? requireEngines(name));
+  const architecture = ARCHITECTURES[process.arch] ?? process.arch;
+  if (Architecture !== architecture)
+    throw new ProgramError(`${name} is an image for ${Architecture}, but this machine is ${architecture}`);
+  try {
+    await execa("env", [...dropRoot(), "unshare", "--map-root-user", "--mount", "true"]);
+  } catch (error) {
+    throw new ProgramError(`programs of container images require user namespaces: ${quoteError(error)}`);
+  }
+  const id = Id.replace(/^sha256:/, "");
+  const images = join(locateCache(), "images");
+  mkdirSync(images, { recursive: true });
+  // The files of an image are made readable for the user of its programs, but they may be confidential.
+  chmodSync(images, 0o700);
+  const root = join(images, id, "files");
+  if (!existsSync(root)) {
+    say(`copying the programs of ${name} to ${dirname(root)}`);
+    await exportImage(engine, id, root).catch((error: unknown) => {
+      throw new ProgramError(`${name} cannot be copied: ${quoteError(error)}`);
+    });
+  }
+  const variables = (Config.Env ?? []).map((text) => {
+    const at = text.indexOf("=");
+    return [text.slice(0, at), text.slice(at + 1)] as const;
+  });
+  const { PATH: path = DEFAULT_PATH, ...env } = Object.fromEntries(variables.filter(isHarmless));
+  return {
+    name,
+    id,
+    env,
+    path: path.split(":"),
+    root,
+    workdir: Config.WorkingDir || "/",
+    entrypoint: Config.Entrypoint ?? [],
+    cmd: Config.Cmd ?? [],
+    exposed: readTcpPorts(Object.keys(Config.ExposedPorts ?? {})),
+  };
+}
+
+const dropRoot = (): readonly string[] => (canChangeUser() ? AS_USER : []);
+
+/** Variables with which the shell, the dynamic linker, the C library or mount load code or write files. */
+const DANGEROUS =
+  /^(?:LD_|BASH|KVTEST_|LIB(?:MOUNT|BLKID)_|MALLOC_TRACE|GLIBC_|(?:GCONV_|LOC|NLS|CD)PATH$|(?:ENV|IFS|PS4|SHELLOPTS)$)/;
+const SYSTEM_FOLDERS = /^(?:\/(?:usr|opt|lib\w*)(?:\/\w[\w.+-]*)*\/?(?::|$))+$/;
+
+/** The variables also reach the programs of this machine that start those of the image. */
+const isHarmless = ([name, value]: readonly [string, string]): boolean =>
+  name === "LD_LIBRARY_PATH" ? SYSTEM_FOLDERS.test(value) : !DANGEROUS.test(name);
+
+/** What `docker image inspect` prints, and podman too. */
+interface InspectedImage {
+  readonly Id: string;
+  readonly Architecture: string;
+  readonly Config: {
+    readonly Env?: readonly string[] | null;
+    readonly WorkingDir?: string;
+    readonly Entrypoint?: readonly string[] | null;
+    readonly Cmd?: readonly string[] | null;
+    readonly ExposedPorts?: object | null;
+  };
+}
+
+async function findImage(
+  name: string,
+  say: (text: string) => void,
+  engines: readonly string[],
+): Promise<InspectedImage & { readonly engine: string }> {
+  const inspect = async (engine: string) => {
+    const { stdout } = await execa(engine, ["image", "inspect", name]);
+    const [image] = JSON.parse(stdout) as readonly [InspectedImage];
+    return { ...image, engine };
+  };
+  for (const engine of engines) {
+    const image = await inspect(engine).catch(() => null);
+    if (image !== null) return image;
+  }
+  const problems: string[] = [];
+  for (const engine of engines) {
+    try {
+      say(`pulling ${name} with ${engine}`);
+      await execa(engine, ["pull", name]);
+      return await inspect(engine);
+    } catch (error) {
+      problems.push(`${engine}: ${quoteError(error)}`);
+    }
+  }
+  throw new ProgramError(`${name} cannot be pulled: ${problems.join("; ")}`);
+}
+
+function requireEngines(name: string): readonly string[] {
+  const engines = CONTAINER_ENGINES.filter((engine) => findExecutable(engine) !== null);
+  if (engines.length === 0) throw new ProgramError(`${name}: container images require docker or podman`);
+  return engines;
+}
+
+/** The line that says why a program failed. */
+function quoteError(error: unknown): string {
+  const printed = error instanceof Error && "stderr" in error ? String(error.stderr).trim() : "";
+  const lines = (printed || errorMessage(error)).split("\n");
+  return lines.find((line) => /^(?:Error|ERROR|tar:)/.test(line)) ?? lines.at(-1) ?? "";
+}
+
+/** Folders whose contents do not come from the image. */
+const REPLACED_FOLDERS = ["dev", "proc", "sys", "tmp"];
+
+/** Creates a container, which is never started. Some images have no command, so it gets one. Prints "exported" on success. */
+const COPY = [
+  'exec 3>&1; "$1" create --name "$2" "$3" - >/dev/null && { "$1" export "$2" && echo exported >&3; } |',
+  '{ tar --extract --directory="$4" --no-same-owner --no-same-permissions --anchored',
+  ...REPLACED_FOLDERS.map((folder) => `--exclude="${folder}/*"`),
+  "&& cat >/dev/null; }",
+].join(" ");
+/** podman does not end by itself when nobody reads its output. */
+const CLEAN_UP = 'kill -s KILL -- "-$1"; "$2" rm --volumes "$3"; rm -rf "$4"';
+
+async function exportImage(engine: string, id: string, root: string): Promise<void> {
+  const container = `kvtest-${randomUUID()}`;
+  const incomplete = `${root}-${container}`;
+  mkdirSync(incomplete, { recursive: true });
+  const copying = execa("sh", ["-c", COPY, "sh", engine, container, id, incomplete], { detached: true });
+  const cleanUp = runAtEnd(CLEAN_UP, String(copying.pid), engine, container, incomplete);
+  try {
+    const { stdout, stderr } = await copying;
+    if (stdout !== "exported") throw new Error(stderr.trim() || `${engine} export failed`);
+    // Neither follows links. Some distributions protect folders even from their owner.
+    await execa("chmod", ["-R", "a-st,u+w,go-w,a+rX", incomplete]);
+    await execa("find", [incomplete, "!", "-type", "f", "!", "-type", "d", "!", "-type", "l", "-delete"]);
+    for (const folder of [".", "mount", "bin"].map((name) => join(dirname(root), name))) {
+      mkdirSync(folder, { recursive: true });
+      chmodSync(folder, 0o755);
+    }
+    renameIntoPlace(incomplete, root);
+  } finally {
+    cleanUp.runNow();
+  }
+}
+
+/** Another process may have done the same in the meantime. */
+function renameIntoPlace(from: string, to: string): void {
+  try {
+    renameSync(from, to);
+  } catch (error) {
+    if (!existsSync(to)) throw error;
+  }
+}
+
+/**
+ * Writes a script that runs a program of the image, and returns its path; null if the image does not contain the program.
+ * `folder`: next to the copy of the image.
+ */
+export function writeScript({ root, path: own }: ContainerImage, folder: string, program: string): string | null {
+  const folders = [...listProgramFolders((path) => locateInImage(root, path)), ...own];
+  const paths = program.startsWith("/") ? [program] : folders.map((one) => join(one, program));
+  const path = paths.find((one) => locateInImage(root, one) !== null);
+  if (path === undefined) return null;
+  const script = join(dirname(root), folder, basename(program));
+  const written = `${script}-${randomUUID()}`;
+  mkdirSync(dirname(script), { recursive: true });
+  writeFileSync(written, formatScript(root, path, [dirname(path), ...folders].join(":")));
+  for (const one of [written, dirname(script)]) chmodSync(one, 0o755);
+  renameSync(written, script);
+  return script;
+}
+
+const LINKS_MAX = 40;
+
+/** Where a path of the image is on this machine; null if it does not exist. Links are resolved inside of the image. */
+function locateInImage(root: string, path: string): string | null {
+  const rest = path.split("/");
+  let reached = "/";
+  for (let links = 0; rest.length > 0; ) {
+    const next = join(reached, rest.shift()!);
+    const status = lstatSync(join(root, next), { throwIfNoEntry: false });
+    if (status === undefined || links > LINKS_MAX || (status.isFile() && rest.length > 0)) return null;
+    if (!status.isSymbolicLink()) {
+      reached = next;
+      continue;
+    }
+    links += 1;
+    const target = readlinkSync(join(root, next));
+    if (target.startsWith("/")) reached = "/";
+    rest.unshift(...target.split("/"));
+  }
+  return join(root, reached);
+}
+
+/** The data directory of the node. Without it, a program of an image sees no directory of this machine. */
+export const DATA_VARIABLE = "KVTEST_DATA";
+
+/**
+ * The process number stays the same. The root directory is a read-only overlay of the image and a layer with the mount points,
+ * which hides links of the image in their place. Programs run as user 1, which has a name in most images, because some refuse
+ * to run as root. Their files belong to the current user, who is never root.
+ */
+const formatScript = (root: string, program: string, path: string): string => `#!/bin/sh
+work=/ data=/ real=/ user=
+[ -z "$${DATA_VARIABLE}" ] || work=$PWD data=$${DATA_VARIABLE} real=$(realpath "$${DATA_VARIABLE}")
+[ "$(id -u)" != 0 ] || user=${quoteArgument(dropRoot().join(" "))}
+cd ${quoteArgument(dirname(root))} || exit
+exec $user unshare --map-root-user --mount --propagation=slave --ipc /bin/sh -euc '
+  path=$1 work=$2 data=$3 real=$4
+  shift 4
+  mount() { command mount --no-canonicalize "$@"; }
+  mount -t tmpfs kvtest mount
+  mkdir mount/root
+  for directory in ${REPLACED_FOLDERS.join(" ")} etc "$work" "$real" "$data"; do mkdir -p "mount/points/$directory"; done
+  cat /etc/hosts > mount/points/etc/hosts
+  mount -t overlay -o ro,nosuid,nodev,lowerdir=mount/points:${basename(root)} kvtest mount/root
+  for directory in dev proc sys; do mount --rbind /$directory mount/root/$directory; done
+  for directory in tmp dev/shm; do mount -t tmpfs -o nosuid kvtest mount/root/$directory; done
+  for directory in "$work" "$real" "$data"; do
+    [ "$directory" != / ] || continue
+    mkdir -p "mount/root$directory"
+    mount --rbind "$directory" "mount/root$directory"
+  done
+  unshare=$(command -v unshare)
+  export PATH="$path" TMPDIR=/tmp
+  exec "$unshare" --map-user=1 --map-group=1 --root=mount/root --wd="$work" "$0" "$@"
+' ${[program, path].map(quoteArgument).join(" ")} "$work" "$data" "$real" "$@"
+`;

@@ -1,0 +1,220 @@
+/**
+ * Prepares nodes that have a file system of their own, as the services of a Compose file do. No container engine runs them:
+ * they are processes in the sandboxes of kvtest, so faults, networks and logs are the same as for other nodes.
+ */
+
+import { existsSync, realpathSync, statSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { execa } from "execa";
+import { canChangeUser, USER_ID } from "../../../nemesis/host/privileges.js";
+import { findExecutable } from "../../../nemesis/host/run-program.js";
+import { errorMessage } from "../../../checker/base/text.js";
+import { buildOnMachine, copyFiles, describeCopies, listCopies } from "./container-build.js";
+import { buildImage, type ContainerImage, openImage } from "./container-image.js";
+import * as root from "./container-root.js";
+import type { ClusterDefinition, LaunchCommand, NodeSpec } from "../launch.js";
+import { type Build, type ImageConfig, readDockerfile } from "./dockerfile.js";
+import { ProgramError } from "../installed-program.js";
+import { fillLaunchTemplate, listNodes, type NodeDefinition, resolveNode } from "../node-definition.js";
+
+/** The files of a node. It may change them anywhere; the changes survive a kill, and are kept in its data directory. */
+export interface Container {
+  readonly image?: string;
+  /** Has precedence over `image`. */
+  readonly build?: Build;
+  /** By absolute path inside: a file or folder of this machine, of which the node gets a copy; null: an empty folder. */
+  readonly volumes?: { readonly [path: string]: string | null };
+  /** Where programs come from. Default: from the image if podman or Docker can provide it, otherwise from this machine. */
+  readonly programs?: "image" | "machine";
+}
+
+export interface PreparedContainers<Definition> {
+  /** Its nodes have commands that enter their file systems. */
+  readonly definition: Definition;
+  /** For the user: where the programs come from, and what was left out. */
+  readonly notes: readonly string[];
+}
+
+/** What nodes with the same image or Dockerfile share. */
+interface Programs {
+  readonly config: ImageConfig;
+  /** Null: the programs are those of this machine. */
+  readonly image: ContainerImage | null;
+  readonly layers: readonly string[];
+  readonly notes: readonly string[];
+}
+
+type Say = (text: string) => void;
+
+/** Paths must be absolute. `say` is called before anything that can take long. @throws ProgramError */
+export async function prepareContainers<Definition extends ClusterDefinition>(
+  definition: Definition,
+  say: Say,
+): Promise<PreparedContainers<Definition>> {
+  if (process.platform !== "linux") throw new ProgramError(`the containers of ${definition.name} require Linux`);
+  const nodes = { ...definition.nodes };
+  const shared = new Map<string, Programs>();
+  const namesByNote = new Map<string, readonly string[]>();
+  for (const name of listNodes(definition, "replica", "router", "helper", "task")) {
+    const node = resolveNode(definition, name);
+    if (node.container === undefined) continue;
+    const source: Container = { ...(definition.bin !== undefined && { programs: "machine" }), ...node.container };
+    const key = JSON.stringify([source.build ?? source.image, source.programs]);
+    const programs = shared.get(key) ?? (await findPrograms(source, say));
+    shared.set(key, programs);
+    for (const note of programs.notes) namesByNote.set(note, [...(namesByNote.get(note) ?? []), name]);
+    const [exposed] = programs.config.exposed;
+    const port = node.port ?? (node.role === "task" ? undefined : exposed);
+    if (port === undefined && node.role !== "helper" && node.role !== "task")
+      throw new ProgramError(
+        `the port of ${name} is unknown (expected "port: 8000" in the definition, or "nodes: { ${name}: { role: none } }" to leave it out)`,
+      );
+    nodes[name] = { ...node, port, start: await prepareStart({ definition, name, node, programs }) };
+  }
+  const notes = [...namesByNote].map(([note, names]) => `${names.join(", ")}: ${note}`);
+  return { definition: { ...definition, nodes }, notes };
+}
+
+async function findPrograms({ image: name = "", build, programs }: Container, say: Say): Promise<Programs> {
+  let why = "";
+  if (programs !== "machine")
+    try {
+      const image = await (build === undefined ? openImage(name, say) : buildImage(build, say));
+      const config = { ...image, env: { ...image.env, PATH: image.path.join(":") } };
+      return { config, image, layers: [image.root], notes: [] };
+    } catch (error) {
+      if (programs === "image" || !(error instanceof ProgramError)) throw error;
+      why = ` (${error.message.length > 120 ? `${error.message.slice(0, 120).replace(/\s\S*$/, "")} ...` : error.message})`;
+    }
+  const note = (base: string): string => `the programs of this machine stand in for ${base}${why}`;
+  if (build === undefined) return { config: guessConfig(name), image: null, layers: [], notes: [note(name)] };
+  let stage;
+  try {
+    stage = readDockerfile(build);
+  } catch (error) {
+    throw new ProgramError(errorMessage(error));
+  }
+  const { layer, notes } = await buildOnMachine(build, stage, say);
+  return { config: stage, image: null, layers: [layer], notes: [note(stage.base), ...notes] };
+}
+
+/** By the name of a common image: its program, which takes the options of a command, and its port. */
+const KNOWN_IMAGES: { readonly [name: string]: readonly [string, number] } = {
+  redis: ["redis-server", 6379],
+  valkey: ["valkey-server", 6379],
+  etcd: ["etcd", 2379],
+  nats: ["nats-server", 4222],
+};
+
+/** An image usually runs the program that it is named after. */
+function guessConfig(image: string): ImageConfig {
+  const name = basename(image).replace(/[:@].*/, "");
+  const [program = name, port] = (Object.hasOwn(KNOWN_IMAGES, name) && KNOWN_IMAGES[name]) || [];
+  return { env: {}, workdir: "/", entrypoint: [], cmd: [program], exposed: port === undefined ? [] : [port] };
+}
+
+interface ContainerNode {
+  readonly definition: ClusterDefinition;
+  readonly name: string;
+  readonly node: NodeDefinition;
+  readonly programs: Programs;
+}
+
+async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) => LaunchCommand> {
+  const { definition, name, node, programs } = container;
+  const mounts = Object.entries(node.container?.volumes ?? {});
+  const { config, image } = programs;
+  const { start: template = {} } = node;
+  if (typeof template === "function")
+    throw new ProgramError(`${name} has a container, so its start must be a template`);
+  const workdir = resolve("/", config.workdir, template.cwd ?? ".");
+  const missing = mounts.find(([, from]) => from !== null && !existsSync(from));
+  if (missing !== undefined)
+    throw new ProgramError(`the volume ${missing[0]} of ${name}: ${missing[1]} does not exist`);
+  const copies = mounts.flatMap(([path, from]) => (from === null ? [] : listCopies(realpathSync(from), path)));
+  const empty = mounts.flatMap(([path, from]) => (from === null ? [path] : [])).toSorted();
+  const context = node.container?.build?.context;
+  const trees =
+    image === null ? root.listProgramTrees(context === undefined ? [] : [join(context, "node_modules")]) : [];
+  const own = await root.findCached([describeCopies(copies), empty, workdir, programs.layers, trees], (folder) => {
+    root.addMountPoints(join(folder, "top"), [...empty, workdir]);
+    copyFiles(copies, join(folder, "top"));
+    if (image === null) root.linkMachine(join(folder, "machine"), trees, [join(folder, "top"), ...programs.layers]);
+  });
+  const layers = [join(own, "top"), ...programs.layers, ...(image === null ? [join(own, "machine")] : [])];
+  // Images are untrusted.
+  const changesUser = image !== null && canChangeUser();
+  for (const layer of changesUser ? layers : [])
+    if (statSync(layer).uid !== USER_ID) await execa("chown", ["-R", "-h", `${USER_ID}:${USER_ID}`, layer]);
+
+  return (spec) => {
+    const { command, args = [], env } = fillLaunchTemplate(definition, template, spec);
+    const given = command === "" ? args : [command, ...args];
+    const keepsCmd = command === "" && (template.args === undefined || (image === null && isOptionsOnly(config, args)));
+    const words = command === "" ? [...config.entrypoint, ...(keepsCmd ? config.cmd : []), ...given] : given;
+    // Output that waits in a buffer is lost at a kill, and has the wrong time in the report.
+    const defaults = { HOSTNAME: name, PYTHONUNBUFFERED: "1", PYTHONDONTWRITEBYTECODE: "1" };
+    const all: Variables = { ...defaults, ...config.env, ...env };
+    const { PATH: path = process.env["PATH"], ...variables } = all;
+    const volumes = empty.map((inside) => [join(spec.dataDir, "volumes", inside), inside] as const);
+    const at = {
+      layers,
+      folder: spec.dataDir,
+      workdir,
+      path: `${path}:${root.STAND_INS}`,
+      trees,
+      volumes,
+      changesUser,
+    };
+    const [program = "", ...rest] = [
+      ...root.enterRoot(at),
+      ...(image === null ? adaptToMachine(words, layers) : words),
+    ];
+    return { command: program, args: rest, env: variables };
+  };
+}
+
+type Variables = { readonly [name: string]: string };
+
+/** The entrypoints of common images put their program before options. */
+const isOptionsOnly = ({ entrypoint }: ImageConfig, args: readonly string[]): boolean =>
+  entrypoint.length === 0 && args[0]?.startsWith("-") === true;
+
+/** Programs that only start the next one, in an environment that was not installed. */
+const LAUNCHER = /^(?:(?:uv|poetry|pipenv) run(?: --[\w-]+)*|(?:\S*\/)?(?:tini|dumb-init)(?: --)?) /;
+
+/** Also finds a program that the image has in another folder than this machine. */
+function adaptToMachine(words: readonly string[], layers: readonly string[]): readonly string[] {
+  const skipped = LAUNCHER.exec(words.join(" "))?.[0].trim().split(" ").length ?? 0;
+  const [program = "", ...args] = words.slice(skipped);
+  const isElsewhere =
+    program.startsWith("/") &&
+    !["", ...layers].some((layer) => existsSync(join(layer, program))) &&
+    findExecutable(basename(program).replace(/^python$/, "python3")) !== null;
+  return [isElsewhere ? basename(program) : program, ...args];
+}
+
+const MISSING: readonly (readonly [RegExp, (name: string) => string])[] = [
+  [
+    /No module named '?([\w-]+)/,
+    (name) => `the Python module ${name} (install the store's requirements, or activate its environment)`,
+  ],
+  [
+    /Cannot find (?:module|package) '([^'./][^']*)'/,
+    (name) => `the npm package ${name} (run npm install in the store's folder)`,
+  ],
+  [
+    /failed to execute (\S+): No such file|sh: (?:\d+: )?(?:exec: )?(\S+): (?:command )?not found/,
+    (name) => `the program ${name}`,
+  ],
+  [/loading shared libraries: ([^:]+)/, (name) => `the library ${name}`],
+];
+
+/** What the output of a node that did not start says is not installed; null: nothing. */
+export function findMissingDependency(log: readonly string[]): string | null {
+  for (const [pattern, describe] of MISSING) {
+    const [, name, other] = pattern.exec(log.join("\n")) ?? [];
+    if ((name ?? other) !== undefined) return describe(name ?? other!);
+  }
+  return null;
+}

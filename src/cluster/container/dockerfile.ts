@@ -1,0 +1,167 @@
+/** Reads a Dockerfile: the steps that make its files, and how its program starts. */
+
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { posix, resolve } from "node:path";
+import type { Instruction } from "dockerfile-ast";
+import { split } from "shlex";
+import { parseJson } from "../../../checker/base/json.js";
+import { expandVariables } from "./variables.js";
+
+type Variables = { readonly [name: string]: string };
+
+/** As `build` in a Compose file. */
+export interface Build {
+  /** The folder that COPY reads. */
+  readonly context: string;
+  /** Relative to the context. Default "Dockerfile". */
+  readonly dockerfile?: string;
+  /** The name of a stage. Default: the last one. */
+  readonly target?: string;
+  readonly args?: Variables;
+}
+
+/** How the program of an image starts. */
+export interface ImageConfig {
+  readonly env: Variables;
+  readonly workdir: string;
+  readonly entrypoint: readonly string[];
+  readonly cmd: readonly string[];
+  /** TCP ports. */
+  readonly exposed: readonly number[];
+}
+
+export type BuildStep = { readonly line: number } & (
+  | { readonly kind: "workdir"; readonly path: string }
+  /** `from`: null for the context. `to` is absolute; it ends with a slash if it is certainly a folder. */
+  | { readonly kind: "copy"; readonly from: Stage | null; readonly sources: readonly string[]; readonly to: string }
+  | { readonly kind: "run"; readonly words: readonly string[]; readonly env: Variables; readonly workdir: string }
+  /** It needs another image or a download. */
+  | { readonly kind: "foreign"; readonly text: string }
+);
+
+export interface Stage extends ImageConfig {
+  /** The image at the bottom. */
+  readonly base: string;
+  /** With those of the stages that it is built on. */
+  readonly steps: readonly BuildStep[];
+  /** The command of HEALTHCHECK; empty without one. */
+  readonly healthCheck: string;
+}
+
+export const locateDockerfile = ({ context, dockerfile = "Dockerfile" }: Build): string => resolve(context, dockerfile);
+
+/** The stage that is built. Its base image counts as empty, with the PATH of this machine. @throws if there is none */
+export function readDockerfile(build: Build): Stage {
+  const { DockerfileParser } = loadParser();
+  const file = locateDockerfile(build);
+  const stages = new Map<string, Stage>();
+  const globalArgs: Record<string, string> = {};
+  let [args, names]: [Record<string, string>, readonly string[]] = [globalArgs, []];
+  let count = 0;
+  for (const instruction of DockerfileParser.parse(readFileSync(file, "utf8")).getInstructions()) {
+    const stage = stages.get(names[0] ?? "");
+    const variables = { ...args, ...stage?.env };
+    const expand = (text: string): string =>
+      expandVariables(text, (name) => variables[name] ?? (name === "PATH" ? process.env["PATH"] : undefined));
+    let next = stage;
+    if (instruction.getKeyword() === "FROM") {
+      const [image = "", , name] = (instruction.getArgumentsContent() ?? "").split(/\s+/);
+      const base = expandVariables(image, (one) => globalArgs[one]);
+      next = stages.get(base.toLowerCase()) ?? { ...EMPTY_STAGE, base };
+      [args, names] = [{}, [String(count++), ...(name === undefined ? [] : [name.toLowerCase()])]];
+    } else if (instruction.getKeyword() === "ARG")
+      for (const [name, value] of readProperties(instruction, expand)) {
+        const chosen = build.args?.[name] ?? value ?? globalArgs[name];
+        if (chosen !== undefined) args[name] = chosen;
+      }
+    else if (stage !== undefined) next = applyInstruction(stage, instruction, { stages, variables, expand });
+    if (next !== undefined) for (const name of names) stages.set(name, next);
+  }
+  const built = stages.get(build.target?.toLowerCase() ?? names[0] ?? "");
+  if (built === undefined) throw new Error(`${file} has no stage ${build.target ?? "(expected FROM)"}`);
+  return built;
+}
+
+/** Late, because most commands never need it. */
+function loadParser() {
+  const require = createRequire(import.meta.url);
+  return require("dockerfile-ast") as typeof import("dockerfile-ast");
+}
+
+const EMPTY_STAGE: Stage = {
+  base: "",
+  steps: [],
+  env: {},
+  workdir: "/",
+  entrypoint: [],
+  cmd: [],
+  exposed: [],
+  healthCheck: "",
+};
+
+interface Scope {
+  /** By number and by name. */
+  readonly stages: ReadonlyMap<string, Stage>;
+  readonly variables: Variables;
+  readonly expand: (text: string) => string;
+}
+
+function applyInstruction(stage: Stage, instruction: Instruction, { stages, variables, expand }: Scope): Stage {
+  const text = instruction.getArgumentsContent() ?? "";
+  const line = instruction.getRange().start.line + 1;
+  const add = (step: BuildStep): Stage => ({ ...stage, steps: [...stage.steps, step] });
+  const list = readList(text);
+  const words = list ?? ["/bin/sh", "-c", text.startsWith("<<") ? `sh -e ${text}` : text];
+  switch (instruction.getKeyword()) {
+    case "ENV": {
+      const added = readProperties(instruction, expand).map(([name, value = ""]) => [name, value] as const);
+      return { ...stage, env: { ...stage.env, ...Object.fromEntries(added) } };
+    }
+    case "WORKDIR": {
+      const path = posix.resolve(stage.workdir, expand(text.replace(/^"(.*)"$/, "$1")));
+      return { ...add({ kind: "workdir", line, path }), workdir: path };
+    }
+    case "ADD":
+    case "COPY": {
+      const flags = instruction instanceof loadParser().Copy ? instruction.getFlags() : [];
+      const name = flags.find((flag) => flag.getName() === "from")?.getValue() ?? null;
+      const from = name === null ? null : stages.get(expand(name).toLowerCase());
+      if (from === undefined || /^(?:<<|\w+:\/\/)/.test(text)) return add({ kind: "foreign", line, text });
+      const paths = (list ?? split(text)).map(expand);
+      const isFolder = paths.length > 2 || /(?:\/|^\.|\/\.)$/.test(paths.at(-1) ?? "");
+      const to = `${posix.resolve(stage.workdir, paths.at(-1) ?? ".")}${isFolder ? "/" : ""}`;
+      return add({ kind: "copy", line, from, sources: paths.slice(0, -1), to });
+    }
+    case "RUN":
+      return add({ kind: "run", line, words, env: variables, workdir: stage.workdir });
+    case "CMD":
+      return { ...stage, cmd: words };
+    case "ENTRYPOINT":
+      return { ...stage, entrypoint: words };
+    case "EXPOSE":
+      return { ...stage, exposed: [...stage.exposed, ...readTcpPorts(expand(text).split(/\s+/))] };
+    case "HEALTHCHECK":
+      return { ...stage, healthCheck: text === "NONE" ? "" : text.replace(/^CMD\s+/i, "") };
+    default:
+      return stage;
+  }
+}
+
+/** `texts`: such as 80, 80/tcp and 53/udp. */
+export const readTcpPorts = (texts: readonly string[]): readonly number[] =>
+  texts.filter((text) => /^\d+(?:-\d+)?(?:\/tcp)?$/.test(text)).map((text) => Number.parseInt(text, 10));
+
+/** Null: the text is in shell form. */
+function readList(text: string): readonly string[] | null {
+  const list = parseJson(text);
+  return Array.isArray(list) && list.every((word) => typeof word === "string") ? list : null;
+}
+
+/** Of ARG and ENV. */
+const readProperties = (instruction: Instruction, expand: Scope["expand"]) =>
+  (instruction instanceof loadParser().PropertyInstruction ? instruction.getProperties() : []).map((property) => {
+    const value = property.getValue() ?? undefined;
+    const isLiteral = value === undefined || property.getUnescapedValue()?.startsWith("'") === true;
+    return [property.getName(), isLiteral ? value : expand(value)] as const;
+  });

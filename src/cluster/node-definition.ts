@@ -1,0 +1,187 @@
+/** What differs between the nodes of a database, and the templates of their start commands. */
+
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Container } from "./container/container.js";
+import type { ClusterDefinition, LaunchCommand, NodeSpec, ReadyCheck } from "./launch.js";
+
+/**
+ * A launch command as a template. Its texts may contain the placeholders {name} {index} {number} {host} {port} {ports.NAME}
+ * {data}, those of another node such as {n1.host}, and {peers} (the other replicas) or {nodes} (all of them). An argument that
+ * is {peers...} or {nodes...} becomes separate arguments. `\{` is a brace.
+ */
+export interface LaunchTemplate extends Partial<LaunchCommand> {
+  /** Follow `args` at the first start only, such as --bootstrap. */
+  readonly firstArgs?: readonly string[];
+  /** Added to `env` at the first start only. */
+  readonly firstEnv?: LaunchCommand["env"];
+  /** By name: the text of a file that is written to the data directory before every start. */
+  readonly files?: { readonly [name: string]: string };
+  /** One node in {peers} and {nodes}. A list is several arguments. Default "{name}={host}:{port}". */
+  readonly peer?: string | readonly string[];
+  /** Default ",". */
+  readonly separator?: string;
+}
+
+/**
+ * replica: holds data. router: clients connect to the routers only. helper: runs without clients and faults. task: a helper
+ * that runs once, to its end, before the test. none: is not started.
+ */
+export const NODE_ROLES = ["replica", "router", "helper", "task", "none"] as const;
+export type NodeRole = (typeof NODE_ROLES)[number];
+
+/** One node. What it leaves out comes from the definition of the database. */
+export interface NodeDefinition extends Pick<ClusterDefinition, "start" | "port" | "restart"> {
+  /** Default "replica". */
+  readonly role?: NodeRole;
+  readonly ready?: ReadyCheck;
+  /** Nodes that must be ready before its first start. */
+  readonly after?: readonly string[];
+  /** The same, but it waits for at most 5 s, because they may need this node to become ready. */
+  readonly soonAfter?: readonly string[];
+  /** Further names under which other nodes reach it. */
+  readonly hostNames?: readonly string[];
+  /** Ports of localhost that stand for it in redirects. */
+  readonly published?: readonly number[];
+  /** Gives it a file system of its own. `start.command` then replaces the ENTRYPOINT, and `start.args` the CMD. */
+  readonly container?: Container;
+}
+
+/** The names of the nodes with these roles. Empty if the definition does not name its nodes. */
+export const listNodes = ({ nodes = {} }: ClusterDefinition, ...roles: readonly NodeRole[]): readonly string[] =>
+  Object.entries(nodes).flatMap(([name, { role = "replica" }]) => (roles.includes(role) ? [name] : []));
+
+export const hasContainers = ({ nodes = {} }: ClusterDefinition): boolean =>
+  Object.values(nodes).some(({ container, role }) => container !== undefined && role !== "none");
+
+/** The node with everything that it takes from the database. Helpers take nothing. */
+export function resolveNode(database: ClusterDefinition, name: string): NodeDefinition {
+  const { start, port, ready, restart, nodes = {} } = database;
+  const own = (Object.hasOwn(nodes, name) && nodes[name]) || {};
+  return own.role === "helper" || own.role === "task" ? own : mergeNodes({ start, port, ready, restart }, own);
+}
+
+/** `own` has precedence. Variables and files are merged by name. */
+export function mergeNodes(common: NodeDefinition, own: NodeDefinition): NodeDefinition {
+  const [below, above] = [common.start, own.start];
+  const start =
+    typeof below === "object" && typeof above === "object"
+      ? {
+          ...below,
+          ...above,
+          env: { ...below.env, ...above.env },
+          firstEnv: { ...below.firstEnv, ...above.firstEnv },
+          files: { ...below.files, ...above.files },
+        }
+      : (above ?? below);
+  const container = (common.container ?? own.container) && { ...common.container, ...own.container };
+  return { ...common, ...own, ...(start && { start }), ...(container && { container }) };
+}
+
+/** The node that a URL of the database means, for example in a redirect; null if it is none of the named nodes. */
+export function findNodeAt({ nodes = {} }: ClusterDefinition, hostName: string, port: number): string | null {
+  const isLocal = ["localhost", "127.0.0.1", "0.0.0.0"].includes(hostName);
+  const found = Object.entries(nodes).find(([name, { hostNames = [], published = [] }]) =>
+    isLocal ? published.includes(port) : [name, ...hostNames].some((one) => one.toLowerCase() === hostName),
+  );
+  return found?.[0] ?? null;
+}
+
+const DAEMON_CLIENT =
+  /(?:^|[\s/;&|(])((?:docker(?:-compose)?|nerdctl|kubectl|systemctl|service)\s(?:[^;&|]*\s)?(?:run|start|restart|up|exec|apply))\b/;
+
+/**
+ * Explains why a launch command cannot be used because it only asks a daemon to start the database; null if it does not.
+ * The processes would then belong to the daemon.
+ */
+export function explainDaemonClient({ command = "", args = [] }: Partial<LaunchCommand>): string | null {
+  const client = DAEMON_CLIENT.exec([command, ...args].join(" "))?.[1];
+  return client === undefined
+    ? null
+    : `"${client}" asks a daemon to start the database, so kvtest could not kill, pause or stop it ` +
+        "(expected the database program itself, for example redis-server --port {port}; `compose` takes it from a Compose file, `image` from a container image)";
+}
+
+/** The command that starts a node. Writes the files of its template. @throws if it asks a daemon to start the node */
+export function resolveLaunchCommand(database: ClusterDefinition, node: NodeSpec): LaunchCommand {
+  const { start } = resolveNode(database, node.name);
+  if (start === undefined) throw new Error(`no start command for ${database.name}`);
+  if (typeof start === "function") return requireOwnProcess(database, start(node));
+  const { files, ...launch } = fillLaunchTemplate(database, start, node);
+  for (const [name, text] of Object.entries(files)) {
+    // The node may have put a link in its place.
+    rmSync(join(node.dataDir, name), { force: true });
+    writeFileSync(join(node.dataDir, name), text, { flag: "wx" });
+  }
+  return requireOwnProcess(database, launch);
+}
+
+function requireOwnProcess({ name }: ClusterDefinition, launch: LaunchCommand): LaunchCommand {
+  const problem = explainDaemonClient(launch);
+  if (problem !== null) throw new Error(`invalid start command of ${name}: ${problem}`);
+  return launch;
+}
+
+type Values = { readonly [placeholder: string]: string };
+type Peer = NodeSpec["peers"][number];
+
+/** Not the ${VARIABLE} of a shell, unless it is known. */
+const PLACEHOLDER = /\\\{|\{([A-Za-z0-9][\w.-]*)\}/g;
+
+/** Text in which nothing is a placeholder. */
+export const escapeBraces = (text: string): string => text.replaceAll("{", "\\{");
+
+/**
+ * `command` is empty if the template has none.
+ *
+ * @param onUnknown called with each placeholder that has no value, and those that have one; it stays as it is
+ */
+export function fillLaunchTemplate(
+  database: ClusterDefinition,
+  template: LaunchTemplate,
+  node: NodeSpec,
+  onUnknown: (placeholder: string, known: readonly string[]) => void = () => undefined,
+): LaunchCommand & { readonly files: Values } {
+  const fill = (text: string, values: Values): string =>
+    text.replace(PLACEHOLDER, (whole, name: string | undefined, at: number) => {
+      if (name === undefined) return "{";
+      if (Object.hasOwn(values, name)) return values[name]!;
+      if (text[at - 1] !== "$" && !/^\d+$/.test(name)) onUnknown(whole, Object.keys(values));
+      return whole;
+    });
+  const { command = "", args = [], env, cwd, files, peer = "{name}={host}:{port}", separator = "," } = template;
+  const all = node.peers.toSpliced(node.index, 0, node);
+  const describe = (one: Peer): Values => ({
+    name: one.name,
+    index: String(all.indexOf(one)),
+    number: String(all.indexOf(one) + 1),
+    host: one.host,
+    port: String(one.port),
+    ...Object.fromEntries(Object.entries(one.ports ?? {}).map(([name, port]) => [`ports.${name}`, String(port)])),
+  });
+  const isReplica = ({ name }: Peer): boolean => (resolveNode(database, name).role ?? "replica") === "replica";
+  const list = (nodes: readonly Peer[]): readonly string[] =>
+    nodes.filter(isReplica).flatMap((one) => [peer].flat().map((text) => fill(text, describe(one))));
+  const [peers, nodes] = [list(node.peers), list(all)];
+  const values: Values = {
+    ...describe(node),
+    data: node.dataDir,
+    peers: peers.join(separator),
+    nodes: nodes.join(separator),
+    ...Object.fromEntries(
+      all.flatMap((one) => Object.entries(describe(one)).map(([name, value]) => [`${one.name}.${name}`, value])),
+    ),
+  };
+  const fillAll = (texts: Values = {}): Values =>
+    Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, fill(text, values)]));
+  const { firstArgs = [], firstEnv } = node.isRestart === true ? {} : template;
+  return {
+    command: fill(command, values),
+    args: [...args, ...firstArgs].flatMap((arg) =>
+      arg === "{peers...}" ? peers : arg === "{nodes...}" ? nodes : fill(arg, values),
+    ),
+    env: fillAll({ ...env, ...firstEnv }),
+    files: fillAll(files),
+    ...(cwd === undefined ? {} : { cwd }),
+  };
+}

@@ -1,0 +1,299 @@
+/** Runs the operations of a test through the `DatabaseClient` of an external database, and maps its errors to completions. */
+
+import { errorMessage } from "../../checker/base/text.js";
+import type { Json } from "../../checker/history/event.js";
+import { effectsOf } from "../../checker/run/vacuity.js";
+import { REAL_TIME, type Time } from "../../nemesis/time.js";
+import { sleep } from "../../nemesis/timeout.js";
+import type { Client, Completion, Exchange } from "../core/client.js";
+import { isNestedTooDeeply, NESTING_MAX } from "../core/nesting.js";
+import { type ErrorName, completionTypeOf } from "../core/outcome.js";
+import { hideSecrets } from "../core/secrets.js";
+import {
+  type CustomOperation,
+  type DatabaseClient,
+  DefiniteError,
+  type LogEntry,
+  type OperationOptions,
+} from "./database-client.js";
+import { runForeignCode } from "./foreign-code.js";
+import type { Invocation } from "../workload/generator.js";
+import type { LockRequest } from "../workload/lock.js";
+import { isReadOnlyTxn, type TxnMapping, type TxnStep } from "../workload/txn.js";
+import type { OperationKinds } from "../workload/workload.js";
+
+export interface AdapterClientOptions {
+  /** The only node that this client sends operations to. */
+  readonly home: string;
+  readonly open: () => DatabaseClient;
+  readonly timeoutMs: number;
+  /** Default: the real time. */
+  readonly time?: Time;
+  /** Maps operations to transactions. Default: the operations are reads, writes and cas of single keys. */
+  readonly mapping?: TxnMapping | null;
+  /** The operations of a custom workload. */
+  readonly operations?: OperationKinds;
+  /** Put before every key, so that runs on the same database do not see each other's data. Default: nothing. */
+  readonly keyPrefix?: string;
+  /** Called for an exception that the client library threw in a callback of its own. The client is then replaced. */
+  readonly onUncaught: (message: string) => void;
+  /** Called after each HTTP request. `operation`: the index of its invocation in the history, if it has one. */
+  readonly onExchange?: (operation: number | undefined, exchange: Exchange) => void;
+}
+
+/**
+ * Nodes that are down or refuse operations answer at once. Their clients would take most operations from the others.
+ * checker/run/samples.ts allows for this pause.
+ */
+const REFUSED_DELAY_MS = 200;
+const REFUSALS: ReadonlySet<ErrorName> = new Set(["not-leader", "unreachable", "reset", "crash"]);
+const ERROR_LENGTH_MAX = 2_000;
+const CONNECT_TIMEOUT_MS = 10_000;
+
+interface OpenedClient {
+  readonly client: DatabaseClient;
+  /** Null if the client has no `connect`. */
+  readonly connected: Promise<void> | null;
+  readonly onError: (error: unknown) => void;
+}
+
+export class AdapterClient implements Client {
+  readonly #options: AdapterClientOptions;
+  readonly #time: Time;
+  #opened: OpenedClient | null = null;
+  /** Rejects the operation in progress. */
+  #fail: ((error: Error) => void) | null = null;
+
+  constructor(options: AdapterClientOptions) {
+    this.#options = options;
+    this.#time = options.time ?? REAL_TIME;
+  }
+
+  nodeFor(): string {
+    return this.#options.home;
+  }
+
+  async connect(): Promise<OpenedClient> {
+    const opened = (this.#opened ??= this.#open());
+    if (opened.connected !== null)
+      await awaitConnected(opened.connected, this.#time).catch((error: unknown) => {
+        // The next operation connects again.
+        this.close();
+        throw error;
+      });
+    return opened;
+  }
+
+  async invoke(op: Invocation, operation?: number): Promise<Completion> {
+    const { home, timeoutMs, mapping = null, operations, keyPrefix = "", onExchange } = this.#options;
+    const steps = mapping === null || op.f === "dump" ? null : mapping.steps(op.f, op.value);
+    const abort = new AbortController();
+    const options = { signal: abort.signal, ...(onExchange && { onExchange: onExchange.bind(null, operation) }) };
+    let cancelTimeout = (): void => undefined;
+    try {
+      const { client, onError } = await this.connect();
+      const failure = new Promise<never>((_, reject) => {
+        this.#fail = reject;
+        cancelTimeout = this.#time.after(timeoutMs, () => {
+          reject(new TimedOut("no answer in time"));
+          abort.abort();
+        });
+      });
+      const done = runForeignCode(onError, () =>
+        steps === null
+          ? (operations === undefined ? performBuiltIn : perform)(client, op, keyPrefix, options)
+          : transact(client, steps, keyPrefix, abort.signal).then(
+              (results) => mapping?.result(op.f, op.value, results) ?? null,
+            ),
+      );
+      // When the timeout wins the race, a later rejection must not count as unhandled.
+      done.catch(() => undefined);
+      const value = await Promise.race([done, failure]);
+      if (isNestedTooDeeply(value)) throw new Error(`the answer is nested more than ${NESTING_MAX} levels deep`);
+      return { type: "ok", value, node: home };
+    } catch (error) {
+      const name = toErrorName(error);
+      // A late reply on this client could be taken for the reply to the next operation.
+      if (!(error instanceof DefiniteError)) this.close();
+      if (REFUSALS.has(name)) await sleep(REFUSED_DELAY_MS, this.#time);
+      // A read-only transaction has no effect, whatever its outcome.
+      const isRead = steps === null ? !effectsOf(op.f, op.value, operations).writes : isReadOnlyTxn(steps);
+      const f = isRead ? "read" : op.f;
+      return { type: completionTypeOf(name, f), value: op.value, node: home, error: describeError(error) };
+    } finally {
+      cancelTimeout();
+      this.#fail = null;
+    }
+  }
+
+  close(): void {
+    const opened = this.#opened;
+    this.#opened = null;
+    if (opened === null) return;
+    try {
+      runForeignCode(opened.onError, () => opened.client.close?.());
+    } catch (error) {
+      opened.onError(error);
+    }
+  }
+
+  #open(): OpenedClient {
+    const onError = (error: unknown): void => {
+      const message = errorMessage(error);
+      this.#options.onUncaught(message);
+      // An earlier client may still throw after it was replaced.
+      if (this.#opened?.onError !== onError) return;
+      this.#fail?.(new Error(`uncaught exception in the client library: ${message}`, { cause: error }));
+      this.close();
+    };
+    const client = runForeignCode(onError, this.#options.open);
+    const connected = client.connect === undefined ? null : runForeignCode(onError, () => client.connect?.() ?? null);
+    connected?.catch(() => undefined);
+    return { onError, client, connected };
+  }
+}
+
+export class TimedOut extends Error {}
+
+/** @throws DefiniteError("unreachable"): the operation has not been sent yet */
+export async function awaitConnected(connected: Promise<void>, time: Time): Promise<void> {
+  let cancelTimeout = (): void => undefined;
+  const timeout = new Promise<never>((_, reject) => {
+    cancelTimeout = time.after(CONNECT_TIMEOUT_MS, () =>
+      reject(new Error(`no answer to connect within ${CONNECT_TIMEOUT_MS / 1000} s`)),
+    );
+  });
+  try {
+    await Promise.race([connected, timeout]);
+  } catch (error) {
+    throw new DefiniteError("unreachable", errorMessage(error));
+  } finally {
+    cancelTimeout();
+  }
+}
+
+async function transact(
+  client: DatabaseClient,
+  steps: readonly TxnStep[],
+  keyPrefix: string,
+  signal: AbortSignal,
+): Promise<readonly Json[]> {
+  if (client.transact === undefined) throw new DefiniteError("unsupported", "the database client has no transact");
+  // Only the key changes, so each step keeps its type.
+  const prefixed = steps.map((step) => step.with(1, keyPrefix + step[1]) as unknown as TxnStep);
+  const results = await client.transact(prefixed, { signal });
+  if (!Array.isArray(results) || results.length !== steps.length)
+    throw new Error(`invalid result of transact (expected ${steps.length} steps): ${JSON.stringify(results)}`);
+  return results.map((result: Json, i) => {
+    if (!Array.isArray(result)) throw new Error(`invalid result of a step: ${JSON.stringify(result)}`);
+    const [f, , ...rest] = result as readonly Json[];
+    return [f ?? null, steps[i]?.[1] ?? null, ...rest.map(requireJson)];
+  });
+}
+
+/** Often a field that the response of the database lacks, for example because it is an error. */
+export function requireJson(value: Json | undefined): Json {
+  if (value === undefined) throw new Error("the client returned undefined (null means that the key does not exist)");
+  return value;
+}
+
+/** A custom workload may use the same names for other operations. A test is refused if the client lacks a method. */
+async function performBuiltIn(
+  client: DatabaseClient,
+  op: Invocation,
+  keyPrefix: string,
+  options: OperationOptions,
+): Promise<Json> {
+  const name = keyPrefix + (op.key ?? "");
+  // The workloads have generated the values.
+  switch (op.f) {
+    case "acquire": {
+      const { owner, leaseMs } = op.value as LockRequest;
+      const token: Json | undefined = await client.acquireLock!(name, { ...options, owner: String(owner), leaseMs });
+      // A forgotten result must not turn off the check of the tokens.
+      if (token === undefined) throw new Error("acquireLock returned undefined (null means that there are no tokens)");
+      return token;
+    }
+    case "release":
+      await client.releaseLock!(name, { ...options, owner: String((op.value as LockRequest).owner) });
+      return op.value;
+    case "send":
+      return (await client.appendToLog!(name, op.value, options)) ?? null;
+    case "poll":
+    case "replay": {
+      const from = op.f === "poll" ? (op.value as number) : 0;
+      const messages: LogEntry[] = [];
+      for (let next = from; ; ) {
+        const entries = requireEntries(await client.readLog!(name, next, options));
+        for (const entry of entries) messages.push(entry);
+        const [last = -1] = entries.at(-1) ?? [];
+        // A database that ignores the offset must not cause an endless loop.
+        if (op.f === "poll" || last < next || options.signal.aborted) return { [op.key!]: { from, messages } };
+        next = last + 1;
+      }
+    }
+    default:
+      return perform(client, op, keyPrefix, options);
+  }
+}
+
+function requireEntries(entries: readonly LogEntry[]): readonly LogEntry[] {
+  if (Array.isArray(entries) && entries.every((entry: Json) => isPair(entry) && Number.isSafeInteger(entry[0])))
+    return entries;
+  throw new Error(`invalid result of readLog (expected [[offset, message], ...]): ${JSON.stringify(entries)}`);
+}
+
+async function perform(
+  client: DatabaseClient,
+  op: Invocation,
+  keyPrefix: string,
+  options: OperationOptions,
+): Promise<Json> {
+  const key = keyPrefix + (op.key ?? "");
+  switch (op.f) {
+    case "read":
+      if (client.read === undefined) throw new DefiniteError("unsupported", "the database client has no read");
+      return requireJson(await client.read(key, options));
+    case "write":
+      if (client.write === undefined) throw new DefiniteError("unsupported", "the database client has no write");
+      await client.write(key, op.value, options);
+      return op.value;
+    case "cas": {
+      if (!isPair(op.value)) throw new DefiniteError("bad-request", "invalid value for cas (expected [from, to])");
+      if (client.cas === undefined) throw new DefiniteError("unsupported", "the database has no compare-and-set");
+      const [from, to] = op.value;
+      await client.cas(key, from, to, options);
+      return op.value;
+    }
+    case "dump": {
+      if (client.dump === undefined) throw new DefiniteError("unsupported", "the database client has no dump");
+      const state = await client.dump({ ...options, prefix: keyPrefix });
+      // The format allows several concurrent values per key; an external database has one.
+      return Object.fromEntries(
+        Object.entries(state)
+          .filter(([name]) => name.startsWith(keyPrefix))
+          .map(([name, value]) => [name.slice(keyPrefix.length), [value]]),
+      );
+    }
+    default: {
+      const method = (client as { readonly [f: string]: CustomOperation | undefined })[op.f];
+      if (typeof method !== "function") throw new DefiniteError("unsupported", `the database client has no ${op.f}`);
+      const context = { key: op.key === null ? null : key, process: op.process, ...options };
+      return (await method.call(client, op.value, context)) ?? null;
+    }
+  }
+}
+
+const isPair = (value: Json): value is readonly [Json, Json] => Array.isArray(value) && value.length === 2;
+
+/** As in the history: the name of the error, and its message. */
+export const describeError = (error: unknown): string =>
+  `${toErrorName(error)}: ${hideSecrets(errorMessage(error).slice(0, ERROR_LENGTH_MAX))}`;
+
+function toErrorName(error: unknown): ErrorName {
+  if (error instanceof DefiniteError) return error.error;
+  if (error instanceof TimedOut) return "timeout";
+  // Not definite, even for a refused connection: the client may have sent part of the operation over another one.
+  const code = error instanceof Error && "code" in error ? error.code : null;
+  return code === "ECONNRESET" || code === "EPIPE" || code === "ECONNREFUSED" ? "reset" : "crash";
+}

@@ -1,0 +1,183 @@
+/**
+ * A cluster that runs already. kvtest connects to its nodes, and can kill, start, pause and resume them only with commands
+ * of the user. There are no network faults. kvtest uses only keys with the prefix of the run.
+ */
+
+import { execFile } from "node:child_process";
+import { connect } from "node:net";
+import { errorMessage } from "../../checker/base/text.js";
+import { type EndCommand, runAtEnd } from "../../nemesis/host/run-at-end.js";
+import { REAL_TIME, type System, type Target } from "../../nemesis/index.js";
+import { poll, withTimeout } from "../../nemesis/timeout.js";
+import type { NodeAction } from "../cluster/launch.js";
+import { NodeStartError } from "../cluster/node.js";
+import type { Endpoint } from "../core/endpoint.js";
+import { hideSecrets } from "../core/secrets.js";
+import type { TestCluster } from "../core/test-cluster.js";
+import { type DatabaseDefinition, fillTemplate, type NamedAddress } from "./definition.js";
+import { runForeignCode } from "./foreign-code.js";
+import { answersTrue, explainNotReady, ignoreLaterErrors, isReady } from "./definition-program.js";
+
+const READY_TIMEOUT_MS = 3_000;
+const STATE_TIMEOUT_MS = 500;
+const COMMAND_TIMEOUT_MS = 60_000;
+
+/** The action that reverts another one. */
+const REVERTING: { readonly [action in NodeAction]?: NodeAction } = { kill: "start", pause: "resume" };
+
+export class AttachedCluster implements TestCluster {
+  readonly nodes: readonly NamedAddress[];
+  readonly time = REAL_TIME;
+  readonly system: System;
+  readonly #database: DatabaseDefinition;
+  /** By action and node: runs the command that reverts a fault if kvtest ends before. */
+  readonly #reverting = new Map<string, EndCommand>();
+
+  private constructor(nodes: readonly NamedAddress[], database: DatabaseDefinition) {
+    this.nodes = nodes;
+    this.#database = database;
+    const { leader } = database;
+    this.system = {
+      targets: nodes.map((node) => this.#createTarget(node)),
+      ...(leader === undefined
+        ? {}
+        : {
+            leader: () =>
+              runForeignCode(ignoreLaterErrors, async () => (typeof leader === "string" ? leader : leader(nodes))),
+          }),
+    };
+  }
+
+  /** @throws NodeStartError if a node does not answer, or the nodes have not formed a cluster */
+  static async open(names: readonly string[], database: DatabaseDefinition): Promise<AttachedCluster> {
+    const { endpoints = [] } = database.attach ?? {};
+    const nodes = names.map((name, i): NamedAddress => ({ name, ...parseEndpoint(endpoints[i] ?? "") }));
+    const cluster = new AttachedCluster(nodes, database);
+    const problems = await Promise.all(
+      nodes.map(async ({ host, port }) => {
+        const problem = await explainNotReady(database.ready ?? "tcp", { host, port }, READY_TIMEOUT_MS);
+        return problem === null ? [] : [`${host}:${port}: ${problem}`];
+      }),
+    );
+    if (problems.flat().length > 0) throw new NodeStartError(problems.flat().join("; "));
+    if (!(await cluster.isFormed())) throw new NodeStartError("the nodes have not formed a cluster");
+    await runForeignCode(ignoreLaterErrors, () => database.prepare?.(nodes));
+    return cluster;
+  }
+
+  directAddressOf(node: string): NamedAddress {
+    return this.#nodeNamed(node);
+  }
+
+  endpointOf(node: string): Endpoint {
+    const { host, port } = this.#nodeNamed(node);
+    return { name: node, host, port, connect: () => connect({ host, port, noDelay: true }) };
+  }
+
+  isResponding(node: string, timeoutMs: number): Promise<boolean> {
+    return isReady(this.#database.ready ?? "tcp", this.#nodeNamed(node), timeoutMs);
+  }
+
+  isFormed(): Promise<boolean> {
+    const { formed } = this.#database;
+    return formed === undefined ? Promise.resolve(true) : answersTrue(() => formed(this.nodes), READY_TIMEOUT_MS);
+  }
+
+  #createTarget({ name, host, port }: NamedAddress): Target {
+    const { attach: { commands = {} } = {}, ready = "tcp" } = this.#database;
+    const commandFor = (action: NodeAction): string | null =>
+      commands[action] === undefined ? null : fillTemplate(commands[action], { name, host, port: String(port) });
+    let last: NodeAction = "start";
+    const actions = (["kill", "start", "pause", "resume"] as const).flatMap((action) => {
+      const command = commandFor(action);
+      if (command === null) return [];
+      const revertingAction = REVERTING[action];
+      const reverting = revertingAction === undefined ? null : commandFor(revertingAction);
+      const act = async (): Promise<void> => {
+        const key = `${revertingAction} ${name}`;
+        if (reverting !== null && !this.#reverting.has(key)) this.#reverting.set(key, runAtEnd(reverting));
+        await runCommand(`the command to ${action} ${name}`, command);
+        last = action;
+        if (revertingAction !== undefined) return;
+        if (action === "start") await this.#awaitReady(name);
+        // A restarted node is not paused any more.
+        for (const reverted of action === "start" ? ["start", "resume"] : [action]) {
+          this.#reverting.get(`${reverted} ${name}`)?.cancel();
+          this.#reverting.delete(`${reverted} ${name}`);
+        }
+      };
+      return [[action, act] as const];
+    });
+    return {
+      name,
+      ...Object.fromEntries(actions),
+      // The processes cannot be seen, but a node that is down or paused does not answer. Neither may a node without a leader:
+      // while no fault is injected into it, it is running as long as it accepts connections.
+      state: async () => {
+        const check = last === "kill" || last === "pause" ? ready : "tcp";
+        if (await isReady(check, { host, port }, STATE_TIMEOUT_MS)) return "running";
+        return last === "pause" ? "stopped" : "gone";
+      },
+    };
+  }
+
+  async #awaitReady(name: string): Promise<void> {
+    const withinMs = this.#database.readyWithinMs ?? COMMAND_TIMEOUT_MS;
+    const ready = async () => ((await this.isResponding(name, READY_TIMEOUT_MS)) ? true : null);
+    if ((await poll(withinMs, ready, REAL_TIME, 100)) === null)
+      throw new Error(`${name} does not answer after its start command`);
+  }
+
+  #nodeNamed(node: string): NamedAddress {
+    const found = this.nodes.find(({ name }) => name === node);
+    if (found === undefined) throw new Error(`no node ${node}`);
+    return found;
+  }
+
+  /** The cluster belongs to the user: only faults are reverted. */
+  killNow(): void {
+    for (const command of this.#reverting.values()) command.runNow();
+    this.#reverting.clear();
+  }
+
+  stop(): Promise<void> {
+    this.killNow();
+    return Promise.resolve();
+  }
+}
+
+/** Removes the keys of a run from a running cluster. Returns a warning if they stay; null: they are gone, or it is not attached. */
+export async function removeOwnKeys({ attach, cleanUp }: DatabaseDefinition, prefix: string): Promise<string | null> {
+  if (attach === undefined) return null;
+  let why = "its definition has no cleanUp";
+  for (const [i, endpoint] of cleanUp === undefined ? [] : attach.endpoints.entries()) {
+    const node = { name: `n${i + 1}`, ...parseEndpoint(endpoint) };
+    try {
+      await withTimeout(
+        COMMAND_TIMEOUT_MS,
+        "cleanUp",
+        runForeignCode(ignoreLaterErrors, async () => cleanUp?.(node, prefix)),
+      );
+      return null;
+    } catch (error) {
+      why = errorMessage(error);
+    }
+  }
+  return `the keys that begin with ${prefix} stay in the database: ${why}`;
+}
+
+/** `host:port`, validated with the definition. */
+function parseEndpoint(text: string): { readonly host: string; readonly port: number } {
+  const at = text.lastIndexOf(":");
+  return { host: text.slice(0, at), port: Number(text.slice(at + 1)) };
+}
+
+/** The error is stored in the history, so it names the command only as `what`. */
+const runCommand = (what: string, command: string): Promise<void> =>
+  new Promise((resolve, reject) => {
+    execFile("sh", ["-c", command], { timeout: COMMAND_TIMEOUT_MS }, (error, _, stderr) =>
+      error === null
+        ? resolve()
+        : reject(new Error(`${what} failed (${error.code ?? error.signal}): ${hideSecrets(stderr.trim())}`)),
+    );
+  });

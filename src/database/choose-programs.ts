@@ -1,0 +1,132 @@
+/** Which programs a test uses: those on PATH, in another directory (`--db-bin`), or of a container image (`--db-image`). */
+
+import { existsSync, readdirSync, statSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join, resolve } from "node:path";
+import { findExecutable } from "../../nemesis/host/run-program.js";
+import type { NodeSpec, LaunchCommand } from "../cluster/launch.js";
+import {
+  type ContainerImage,
+  DATA_VARIABLE,
+  exportImages,
+  openImage,
+  writeScript,
+} from "../cluster/container/container-image.js";
+import { prepareContainers } from "../cluster/container/container.js";
+import type { DatabaseDefinition } from "./definition.js";
+import { ProgramError, findProgram } from "../cluster/installed-program.js";
+import { hasContainers, resolveLaunchCommand } from "../cluster/node-definition.js";
+
+export interface ChosenPrograms {
+  /** Starts the chosen programs. */
+  readonly definition: DatabaseDefinition;
+  readonly image: ContainerImage | null;
+  /** For the user: where the programs of containers come from. */
+  readonly notes?: readonly string[];
+}
+
+/** Distributions install some servers where ordinary users do not look. */
+const PATH = [...new Set([...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin", "/sbin"])].join(delimiter);
+
+/**
+ * Changes PATH, which nodes and client programs inherit, until the next call. `say` is called before anything that can take
+ * long. @throws ProgramError
+ */
+export async function choosePrograms(
+  definition: DatabaseDefinition,
+  say: (text: string) => void = () => undefined,
+): Promise<ChosenPrograms> {
+  const { bin, image: name, attach } = definition;
+  process.env["PATH"] = PATH;
+  if (bin !== undefined) {
+    if (statSync(bin, { throwIfNoEntry: false })?.isDirectory() !== true)
+      throw new ProgramError(`${bin} is not a directory with programs`);
+    preferProgramsIn(resolve(bin));
+    requireProgramsIn(bin, definition);
+  }
+  if (hasContainers(definition) && attach === undefined) {
+    if (name !== undefined)
+      throw new ProgramError(`${name}: the containers of ${definition.name} have their own images`);
+    return { ...(await prepareContainers(definition, say)), image: null };
+  }
+  if (bin !== undefined || name === undefined || attach !== undefined) return { definition, image: null };
+  const image = await openImage(name, say);
+  return { definition: startFromImage(definition, image), image };
+}
+
+/** The environment in which another process of kvtest makes the same choices, without a container engine. */
+export const exportChoices = (): { readonly [name: string]: string } => ({ PATH, ...exportImages() });
+
+function preferProgramsIn(dir: string): void {
+  process.env["PATH"] = `${dir}${delimiter}${PATH}`;
+}
+
+/** Otherwise the version on PATH would be tested in place of the one that the user means. */
+function requireProgramsIn(dir: string, { name, programs = [] }: DatabaseDefinition): void {
+  const commands = programs.map(({ command }) => command).filter((command) => !command.includes("/"));
+  const present = commands.filter((command) => existsSync(join(dir, command)));
+  if (commands.length > 0 && present.length === 0)
+    throw new ProgramError(`--db-bin ${dir}: expected a directory with ${commands.join(" or ")}`);
+  if (commands.length === 0 && !readdirSync(dir).some((file) => findExecutable(file) === resolve(dir, file)))
+    throw new ProgramError(`--db-bin ${dir}: expected a directory with the programs of ${name}, but it has none`);
+  const skipped = present.find((command) => findExecutable(command) !== resolve(dir, command));
+  if (skipped !== undefined)
+    throw new ProgramError(`--db-bin ${dir}: ${skipped} is not executable (chmod +x ${join(dir, skipped)})`);
+}
+
+function startFromImage(definition: DatabaseDefinition, image: ContainerImage): DatabaseDefinition {
+  const { name, start, programs, version } = definition;
+  const commands =
+    programs?.map(({ command }) => command) ?? (typeof start === "object" ? [start.command ?? []].flat() : []);
+  if (commands.length === 0)
+    throw new ProgramError(`${image.name}: the definition of ${name} does not list its programs (expected programs)`);
+  // Scripts look up the listed programs on PATH. A start command may be a shell, which kvtest needs too.
+  const folder = programs === undefined ? "start" : "bin";
+  const scripts = new Map(commands.map((command) => [command, writeScript(image, folder, command)]));
+  const missing = commands.filter((command) => scripts.get(command) === null);
+  if (missing.length > 0) throw new ProgramError(`${image.name} does not contain ${missing.join(", ")}`);
+  // Also without scripts in it: under root, nodes see only the folders around PATH.
+  preferProgramsIn(join(dirname(image.root), "bin"));
+  const [printVersion = "", ...args] = version ?? [];
+  const versionScript = version === undefined ? null : writeScript(image, "start", printVersion);
+  return {
+    ...definition,
+    // `start` below has their commands.
+    nodes:
+      definition.nodes &&
+      Object.fromEntries(Object.entries(definition.nodes).map(([key, node]) => [key, { ...node, start: undefined }])),
+    version: versionScript === null ? undefined : [versionScript, ...args],
+    start: (node) => {
+      const launch = resolveLaunchCommand(definition, node);
+      const env = { LC_ALL: "C", ...image.env, [DATA_VARIABLE]: resolve(node.dataDir), ...launch.env };
+      return { ...launch, command: scripts.get(launch.command) ?? launch.command, env };
+    },
+  };
+}
+
+/** The files that the definition names: its programs, and arguments that may be files. */
+export function listProgramFiles(
+  { start, client, programs = [], files = [], bin }: DatabaseDefinition,
+  cwd: string,
+): readonly string[] {
+  const launch = typeof start === "function" ? askForCommand(start) : start;
+  const commands = [launch, typeof client === "object" ? client : null, ...programs].flatMap((one) => one ?? []);
+  const from = resolve(cwd, launch?.cwd ?? ".");
+  const named = commands.flatMap((one) => [
+    ...[one.command ?? "", ...(("args" in one && one.args) || [])].map((word) => resolve(from, word)),
+    (bin === undefined ? findProgram(one.command ?? "") : resolve(bin, one.command ?? "")) ?? "",
+  ]);
+  return [...named, ...files.map((file) => resolve(from, file))];
+}
+
+/** The function may write to the node's directory. */
+function askForCommand(start: (node: NodeSpec) => LaunchCommand): LaunchCommand | null {
+  const dataDir = mkdtempSync(join(tmpdir(), "kvtest-"));
+  try {
+    return start({ name: "n1", index: 0, host: "127.0.0.1", port: 1, dataDir, peers: [] });
+  } catch {
+    return null;
+  } finally {
+    rmSync(dataDir, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,296 @@
+/** Translates a Compose file (Compose Specification, "Services") into the definitions of nodes. */
+
+import { existsSync, readdirSync, statSync } from "node:fs";
+import { basename, dirname, join, relative, resolve } from "node:path";
+import { split } from "shlex";
+import { errorMessage } from "../../../checker/base/text.js";
+import { CLIENTS, NODE_NAME } from "../../../nemesis/system.js";
+import type { Container } from "../../cluster/container/container.js";
+import { readDockerfile, readTcpPorts, type Stage } from "../../cluster/container/dockerfile.js";
+import { escapeBraces, type NodeDefinition, type NodeRole } from "../../cluster/node-definition.js";
+import { expandVariables } from "../../cluster/container/variables.js";
+import { UsageError } from "../../core/usage-error.js";
+import { type ComposeFile, readComposeFile, type Service } from "./compose-file.js";
+
+type Variables = { readonly [name: string]: string };
+
+const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
+
+/** Null: the folder has none. */
+export const findComposeFile = (folder: string): string | null =>
+  FILE_NAMES.map((name) => join(folder, name)).find(existsSync) ?? null;
+
+export interface ComposeService {
+  readonly name: string;
+  readonly role: NodeRole;
+  /** The port for clients; null: unknown. */
+  readonly port: number | null;
+  /** The ports of localhost that Compose would lead to it. */
+  readonly published: readonly number[];
+}
+
+/** Starts nothing. @throws UsageError */
+export function listServices(file: string): readonly ComposeService[] {
+  try {
+    return Object.entries(translateCompose(file).nodes).map(([name, { role = "replica", port, published = [] }]) => ({
+      name,
+      role,
+      port: port ?? null,
+      published,
+    }));
+  } catch (error) {
+    throw new UsageError(`cannot use ${file}:`, errorMessage(error).split("\n"));
+  }
+}
+
+export interface TranslatedCompose {
+  readonly nodes: { readonly [name: string]: NodeDefinition };
+  /** The value of each ${VARIABLE}. */
+  readonly variables: Variables;
+  /** The names that ENV sets in Dockerfiles. */
+  readonly imageVariables: readonly string[];
+  /** Whether every service has `network_mode: host`. */
+  readonly sharesLoopback: boolean;
+  /** For the user: what was guessed, and what is not honoured. */
+  readonly notes: readonly string[];
+}
+
+export interface ComposeOptions {
+  /** Have precedence over the environment and `.env`. */
+  readonly settings?: Variables;
+  /** What the user says about services. Only their roles and readiness are read. */
+  readonly corrections?: { readonly [name: string]: NodeDefinition };
+  readonly programs?: Container["programs"];
+}
+
+/** @throws with a line for each problem */
+export function translateCompose(file: string, options: ComposeOptions = {}): TranslatedCompose {
+  const { settings = {}, corrections = {}, programs } = options;
+  const compose = readComposeFile(file, settings);
+  const services = Object.entries(compose.services);
+  const notes = new Map<string, readonly string[]>();
+  const note = (text: string, name: string) => notes.set(text, [...new Set(notes.get(text)).add(name)]);
+  const roles = guessRoles(compose, corrections);
+  const started = services.filter(([name]) => roles.get(name) !== "none");
+  const listInstances = (name: string): readonly string[] => {
+    const { scale, deploy } = compose.services[name]!;
+    const count = scale ?? deploy?.replicas ?? 1;
+    return count === 1 ? [name] : Array.from({ length: count }, (_, i) => `${name}-${i + 1}`);
+  };
+  // Nodes get other addresses than the fixed ones.
+  const addresses = new Map(started.flatMap(([name, { networks }]) => networks.addresses.map((ip) => [ip, name])));
+  const toTemplate = (text: string): string =>
+    escapeBraces(text).replace(/\d+(?:\.\d+){3}/g, (ip) => (addresses.has(ip) ? `{${addresses.get(ip)}.host}` : ip));
+  const imageVariables = new Set<string>();
+
+  const nodes = services.flatMap(([name, service]): readonly (readonly [string, NodeDefinition])[] => {
+    const role = roles.get(name)!;
+    if (role !== "replica" && corrections[name]?.role === undefined) note(ROLE_NOTES[role], name);
+    if (role === "none") return [[name, { role }]];
+    // Compose builds an image once, and other services may use it by name.
+    const build =
+      service.build ?? services.find(([, other]) => other.image === service.image && other.build)?.[1].build;
+    if (build === undefined && service.image === undefined)
+      throw new Error(`services.${name}: expected build or image`);
+    const stage = build === undefined ? null : readDockerfile(build);
+    for (const variable of Object.keys(stage?.env ?? {})) imageVariables.add(variable);
+    const hostNames = [name, service.container_name, service.hostname, ...service.networks.aliases].flatMap(
+      (one) => one ?? [],
+    );
+    // They become paths in the run directory, and lines of /etc/hosts.
+    const invalid = [...listInstances(name), ...hostNames].find((one) => !NODE_NAME.test(one) || one === CLIENTS);
+    if (invalid !== undefined)
+      throw new Error(
+        `invalid name of a service or host: ${JSON.stringify(invalid)} (expected up to 63 letters, digits and . - _ that begin with a letter or digit, and not "${CLIENTS}")`,
+      );
+    const health = readHealthCheck(service, stage);
+    const port = role === "task" ? undefined : (health?.port ?? guessPort(service, stage, hostNames, compose));
+    if (health === null && corrections[name]?.ready === undefined)
+      note("not honoured: a health check without a URL (a node is ready when its port is open)", name);
+    for (const key of listIgnoredKeys(service, started)) note(`not honoured: ${key}`, name);
+    const volumes = service.volumes.flatMap(({ source, target, isReadOnly }) => {
+      const isData = source === null || !existsSync(source) || (!isReadOnly && holdsData(source, target));
+      if (isData && source !== null && existsSync(source))
+        note(`${target} starts empty, without the files of this machine`, name);
+      return /\/(?:node_modules|\.?venv|docker\.sock)$/.test(target) ? [] : [[target, isData ? null : source] as const];
+    });
+    const needs = (isStrict: boolean): readonly string[] =>
+      Object.entries(service.depends_on)
+        .filter(([other, condition]) => {
+          if (!roles.has(other)) throw new Error(`services.${name}.depends_on: there is no service ${other}`);
+          return roles.get(other) !== "none" && isStrict === (condition !== "service_started");
+        })
+        .flatMap(([other]) => listInstances(other));
+    const entrypoint = toWords(service.entrypoint);
+    const words = toWords(service.command);
+    const environment = { ...(service.hostname && { HOSTNAME: service.hostname }), ...service.environment };
+    // An empty entrypoint leaves the command alone.
+    const all = [...(entrypoint ?? []), ...(words ?? [])];
+    const [program, rest] = entrypoint === undefined ? [undefined, all] : [all[0], all.slice(1)];
+    const node: NodeDefinition = {
+      role,
+      start: {
+        ...(program !== undefined && { command: toTemplate(program) }),
+        ...((program ?? words) !== undefined && { args: rest.map(toTemplate) }),
+        env: Object.fromEntries(Object.entries(environment).map(([key, value]) => [key, toTemplate(value)])),
+        ...(service.working_dir !== undefined && { cwd: service.working_dir }),
+      },
+      ...(port !== undefined && { port }),
+      ...(health && { ready: { http: health.path } }),
+      ...(isRestarted(service) && role !== "task" && { restart: true }),
+      after: needs(true),
+      soonAfter: needs(false),
+      hostNames: [...new Set(hostNames)],
+      published: service.ports.flatMap(({ published }) => published ?? []),
+      container: {
+        ...(build === undefined ? { image: service.image! } : { build }),
+        volumes: Object.fromEntries(volumes),
+        ...(programs && { programs }),
+      },
+    };
+    return listInstances(name).map((instance) => [instance, node]);
+  });
+  const shown = relative(".", file);
+  return {
+    nodes: Object.fromEntries(inheritPorts(nodes)),
+    variables: compose.variables,
+    imageVariables: [...imageVariables],
+    sharesLoopback: started.every(([, { network_mode }]) => network_mode === "host"),
+    notes: [
+      ...compose.notes.map((text) => `${shown}: ${text}`),
+      ...[...notes].map(([text, names]) => `${names.join(", ")}: ${text}`),
+    ],
+  };
+}
+
+const ROLE_NOTES = {
+  router: 'taken for a router, so clients connect only there (otherwise write "role: replica" or "none" in nodes)',
+  helper: 'taken for a helper, without clients and faults (otherwise write "role: replica" in nodes)',
+  task: 'taken for a task that runs once before the test (otherwise write "role: helper" or "none" in nodes)',
+  none: 'left out (to start it, write "role: replica" or "helper" in nodes)',
+} as const;
+
+const wordIn = (words: string): RegExp => new RegExp(`(?:^|[^a-z])(?:${words})(?:[^a-z]|$)`, "i");
+const OBSERVER = wordIn(
+  "test(?:s|er|ing)?|bench(?:mark)?|(?:load|perf)(?:test|gen)\\w*|perf(?:ormance)?|analy\\w+|client|cli|locust|k6|" +
+    "prometheus|grafana|jaeger|zipkin|loki|cadvisor|exporter|dashboard|frontend|ui",
+);
+const ROUTER = wordIn("router|gateway|proxy|haproxy|nginx|traefik|envoy|lb|(?:load)?balancer|coordinator");
+const TASK = wordIn("init|setup|bootstrap|migrat\\w+|seeder");
+
+/** From names, because Compose has no roles. The output says what was guessed. */
+function guessRoles({ services }: ComposeFile, corrections: ComposeOptions["corrections"]): Map<string, NodeRole> {
+  const all = Object.entries(services);
+  const findConditions = (name: string): readonly string[] =>
+    all.flatMap(([other, { depends_on }]) => (OBSERVER.test(other) ? [] : (depends_on[name] ?? [])));
+  // Numbered services are alike, whatever they are called.
+  const stem = (name: string): string => name.replace(/\d+$/, "");
+  const isAlone = (name: string): boolean => all.some(([other]) => stem(other) !== stem(name));
+  const guess = (name: string, { profiles = [], ports }: Service): NodeRole => {
+    const conditions = findConditions(name);
+    if (profiles.length > 0) return "none";
+    if (conditions.includes("service_completed_successfully")) return "task";
+    if (!isAlone(name)) return "replica";
+    if (OBSERVER.test(name)) return conditions.length === 0 ? "none" : "helper";
+    if (TASK.test(name) && ports.length === 0 && conditions.length === 0) return "task";
+    return ROUTER.test(name) ? "router" : "replica";
+  };
+  const roles = new Map(all.map(([name, service]) => [name, corrections?.[name]?.role ?? guess(name, service)]));
+  const built = all.filter(([name, { build }]) => roles.get(name) === "replica" && build !== undefined);
+  for (const [name, { build, image }] of all) {
+    const isForeign = build === undefined && built.length > 0 && !built.some(([, other]) => other.image === image);
+    if (isForeign && roles.get(name) === "replica" && corrections?.[name]?.role === undefined)
+      roles.set(name, "helper");
+  }
+  return roles;
+}
+
+const toWords = (command: Service["command"]): readonly string[] | undefined =>
+  typeof command === "string" ? split(command) : command;
+
+const isRestarted = ({ restart = "no", deploy }: Service): boolean =>
+  !["no", "false"].includes(restart) ||
+  (deploy?.restart_policy !== undefined && deploy.restart_policy.condition !== "none");
+
+/** The URL that a health check requests. Null: it has none. Undefined: there is no check. */
+function readHealthCheck({ healthcheck, environment }: Service, stage: Stage | null) {
+  const text = [healthcheck?.test ?? stage?.healthCheck ?? ""].flat().join(" ");
+  if (text === "" || text === "NONE" || healthcheck?.disable === "true") return undefined;
+  const expanded = expandVariables(text, (name) => environment[name] ?? stage?.env[name]);
+  const url =
+    /(?:http:\/\/[\w.-]+|(?<=(?:curl|wget) .*)(?:localhost|127\.0\.0\.1))(?::(\d+))?(\/[^\s'"\\)]*)?(?=[\s'"\\)]|$)/.exec(
+      expanded,
+    );
+  return url && { port: Number(url[1] ?? 80), path: url[2] ?? "/" };
+}
+
+/** The port for clients: the most telling of the places where a service has one. */
+function guessPort(service: Service, stage: Stage | null, hostNames: readonly string[], { services }: ComposeFile) {
+  const env = Object.entries({ ...stage?.env, ...service.environment });
+  const command = [service.entrypoint ?? stage?.entrypoint ?? [], service.command ?? stage?.cmd ?? []].flat().join(" ");
+  const find = (pattern: RegExp, text: string): readonly number[] =>
+    [...text.matchAll(pattern)].map(([, port]) => Number(port));
+  const findNamed = (name: string): readonly number[] => [
+    ...find(new RegExp(String.raw`(?:^|\s)--?(?:${name})[= ](?:\S*:)?(\d{2,5})\b`, "gi"), command),
+    ...env.flatMap(([key, value]) =>
+      new RegExp(`^(?:${name})$`, "i").test(key) ? find(/^(?:[^,]*:)?(\d{2,5})$/g, value) : [],
+    ),
+  ];
+  const forClients = findNamed(String.raw`[\w-]*(?:http|api|client|rest)(?:[-_]?(?:port|addr|address|urls))?`);
+  const general = findNamed(
+    String.raw`(?:(?:app|node|server|service|flask_run)[-_])?port|listen(?:[-_]addr)?|addr(?:ess)?|bind|b`,
+  );
+  const texts = Object.values(services).flatMap((other) =>
+    [Object.values(other.environment), other.command ?? []].flat(),
+  );
+  const hosts = [...hostNames, ...service.networks.addresses].map((name) => name.replaceAll(".", "\\.")).join("|");
+  const mentioned = find(new RegExp(String.raw`(?<![\w.-])(?:${hosts}):(\d{2,5})\b`, "g"), texts.join(" "));
+  const published = service.ports.map(({ target }) => target);
+  const hints = [...forClients, ...general];
+  if (published.length > 0) return hints.find((port) => published.includes(port)) ?? published[0];
+  return [...hints, ...readTcpPorts(service.expose), ...mentioned, ...(stage?.exposed ?? [])][0];
+}
+
+/** A node without any hint listens where another one with the same program does. */
+function inheritPorts(nodes: readonly (readonly [string, NodeDefinition])[]): typeof nodes {
+  const identify = ({ container }: NodeDefinition): string => JSON.stringify(container?.build ?? container?.image);
+  return nodes.map(([name, node]) => {
+    const port = nodes.find(([, other]) => other.port !== undefined && identify(other) === identify(node))?.[1].port;
+    return [name, node.role === "replica" && port !== undefined ? { port, ...node } : node];
+  });
+}
+
+const PROGRAM_FILE = /\.(?:py|[cm]?[jt]s|go|rs|rb|java|jar|sh|conf|cfg|ini|toml|ya?ml|sql|pem|crt)$|^Dockerfile/;
+
+/** Whether a folder has what earlier runs of the store have left, and not its program or configuration. */
+function holdsData(source: string, target: string): boolean {
+  if (!statSync(source).isDirectory() || /conf|cert|secret|src|etc|bin/.test(`${basename(source)} ${basename(target)}`))
+    return false;
+  const isNamedData = /data|logs?$|state|storage|var\/lib/.test(
+    `${basename(dirname(source))} ${basename(source)} ${target}`,
+  );
+  const names = isNamedData && resolve(source) !== resolve(".") ? [] : readdirSync(source);
+  return !names.some((name) => PROGRAM_FILE.test(name));
+}
+
+/** They change nothing that a test can see. */
+const IRRELEVANT = /^(?:x-.*|labels|logging|tty|stdin_open|init|platform|pull_policy|stop_\w+|develop|links|extends)$/;
+
+/** `all`: the services that are started. */
+function listIgnoredKeys(service: Service, all: readonly (readonly [string, Service])[]): readonly string[] {
+  const others = all.map(([, other]) => other).filter((other) => other !== service);
+  const isShared = ({ identity, source, target, isReadOnly }: Service["volumes"][number]): boolean =>
+    identity !== null &&
+    !isReadOnly &&
+    (source === null || !existsSync(source) || holdsData(source, target)) &&
+    others.some(({ volumes }) => volumes.some((volume) => volume.identity === identity));
+  const { network_mode: mode, networks, deploy = {} } = service;
+  const isHostMode = mode === "host" && others.every((other) => other.network_mode === mode);
+  return [
+    ...service.otherKeys.filter((key) => !IRRELEVANT.test(key)),
+    ...Object.keys(deploy).flatMap((key) => (["replicas", "restart_policy"].includes(key) ? [] : [`deploy.${key}`])),
+    ...(mode === undefined || mode === "bridge" || isHostMode ? [] : ["network_mode"]),
+    ...(others.every((other) => other.networks.names.join() === networks.names.join()) ? [] : ["separate networks"]),
+    ...service.volumes.filter(isShared).map(({ target }) => `sharing ${target} (each node has its own)`),
+  ];
+}

@@ -1,0 +1,207 @@
+/** Applies settings to a definition, and finds where its nodes run and what it supports and promises. */
+
+import { invalidValue } from "../../checker/base/text.js";
+import type { FaultKind } from "../../nemesis/fault.js";
+import { describeAttachedSupport, describeProcessSupport, type ExternalHardware } from "../cluster/fault-support.js";
+import { NODE_ACTIONS } from "../cluster/launch.js";
+import type { Placement, ConfiguredDatabase, DatabaseSupport, Promised } from "../core/database.js";
+import { hideSecrets } from "../core/secrets.js";
+import { nameNodes, NODES_MAX, type TestSpec } from "../core/test-spec.js";
+import { type DatabaseDefinition, type DatabasePreset, isLeaderFoundByWrites, listOperations } from "./definition.js";
+import { listNodes, resolveNode, hasContainers } from "../cluster/node-definition.js";
+import { type Given, readSettings, formatValue, parseValue, integer, choice } from "../option.js";
+import { parseDefinition } from "./definition-schema.js";
+import { expandDefinition, findNodeProblems, needsNamespaces } from "./node-definitions.js";
+
+/** A definition as it was found: built into kvtest, or in a file. */
+export interface DefinitionSource {
+  readonly definition: DatabaseDefinition | DatabasePreset;
+  readonly isBuiltIn: boolean;
+  /** Where its nodes and client programs start, unless it says otherwise. */
+  readonly cwd: string;
+  /** The file and line of a field of the definition, such as "db.yaml:4". Absent: it has no file. */
+  readonly locate?: (field: readonly string[]) => string;
+}
+
+/** A definition with its settings applied. */
+export interface ChosenDatabase extends Omit<DefinitionSource, "definition"> {
+  readonly definition: DatabaseDefinition;
+  /** As they are recorded. */
+  readonly settings: { readonly [name: string]: string };
+}
+
+/** A value that a shell or an interpreter cannot take for code, an option or a path. */
+export const PLAIN_VALUE = /^(?:\w[\w.+-]{0,99}|-[\d.]+|)$/;
+
+/** Null after adding problems. */
+export function applySettings(
+  { definition: written, ...source }: DefinitionSource,
+  given: Given,
+  { bin, image, endpoints, nodeCommands: commands }: Placement,
+  problems: string[],
+): ChosenDatabase | null {
+  const before = problems.length;
+  const isPreset = typeof written === "function";
+  const values = isPreset ? readSettings(written.options, given, problems, { owner: "this database" }) : given;
+  const texts = Object.fromEntries(
+    Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [[name, formatValue(value)]])),
+  );
+  for (const [name, value] of isPreset ? [] : Object.entries(texts))
+    if (/^\d+\.\.\d+$/.test(value))
+      problems.push(invalidValue("--set", `${name}=${value}`, "expected one value; kvtest sweep takes ranges"));
+  if (problems.length > before) return null;
+  const parsed = parseDefinition({
+    ...(isPreset ? written.create(values) : written),
+    ...((endpoints ?? commands) && { attach: { endpoints: endpoints ?? [], ...(commands && { commands }) } }),
+    ...(image !== undefined && { image }),
+  });
+  const expanded = parsed.ok ? expandDefinition(parsed.value, isPreset ? {} : texts, source.cwd) : parsed;
+  if (!expanded.ok) {
+    problems.push(...expanded.problems);
+    return null;
+  }
+  const { definition } = expanded.value;
+  const recorded = Object.entries(expanded.value.settings)
+    .filter(([name, value]) => Object.hasOwn(texts, name) || (value !== "" && PLAIN_VALUE.test(value)))
+    .map(([name, value]) => [name, hideSecrets(`${name}=${value}`).slice(name.length + 1, name.length + 101)] as const);
+  return {
+    ...source,
+    definition: bin === undefined ? definition : { ...definition, bin },
+    settings: isPreset ? texts : Object.fromEntries(recorded),
+  };
+}
+
+const DEFAULT_NODES = 3;
+
+export function placeNodes(
+  definition: DatabaseDefinition,
+  placement: Placement,
+  problems: string[],
+): Pick<ConfiguredDatabase, "nodes" | "network"> {
+  const { name, attach, bin, image, run = {} } = definition;
+  const isOnHosts = placement.network === "hosts";
+  const refuse = (isWrong: boolean, problem: string): void => void (isWrong && problems.push(problem));
+  refuse(
+    placement.simulated === true,
+    `--simulate applies to the reference store only, not to ${name} (--db reference selects it)`,
+  );
+  const unattachable = { "--hosts": isOnHosts || undefined, "--db-bin": placement.bin, "--db-image": placement.image };
+  for (const [flag, value] of Object.entries(unattachable))
+    refuse(attach !== undefined && value !== undefined, `${flag} cannot be combined with --endpoints`);
+  refuse(
+    isOnHosts && (bin ?? image) !== undefined,
+    `--hosts cannot use the programs of ${bin ?? image}: they must be installed on the hosts`,
+  );
+  refuse(placement.bin !== undefined && placement.image !== undefined, "--db-bin cannot be combined with --db-image");
+  const named = attach
+    ? nameNodes(attach.endpoints.length)
+    : definition.nodes && listNodes(definition, "replica", "router");
+  const count = placement.nodes?.length;
+  if (named !== undefined) {
+    refuse(named.length === 0, `${name} has no nodes to test (expected one with "role: replica")`);
+    refuse(
+      named.length > 0 && (count ?? named.length) !== named.length,
+      invalidValue("--nodes", String(count), `${name} has ${named.length}: ${named.join(", ")}`),
+    );
+    refuse(
+      attach === undefined && placement.datacenters !== undefined,
+      "--datacenters cannot be combined with named nodes",
+    );
+  }
+  const usual = parseValue(`run.nodes of ${name}`, run["nodes"], integer({ min: 1, max: NODES_MAX }), problems);
+  const nodes = named ?? placement.nodes ?? nameNodes(usual ?? DEFAULT_NODES);
+  problems.push(...findNodeProblems(definition, nodes));
+  const needsThisMachine =
+    nodes.some((node) => resolveNode(definition, node).port !== undefined) ||
+    hasContainers(definition) ||
+    definition.ports !== undefined ||
+    listNodes(definition, "helper", "task").length > 0;
+  refuse(
+    isOnHosts && needsThisMachine,
+    "--hosts cannot be combined with compose, port, ports or helpers in the definition",
+  );
+  for (const field of ["clientNodes", "writeNodes"] as const) {
+    const some = definition[field] ?? [];
+    const unknown = some === "leader" ? [] : some.filter((node) => !nodes.includes(node));
+    refuse(unknown.length > 0, invalidValue(field, unknown.join(","), `expected some of ${nodes.join(", ")}`));
+  }
+  const required = attach
+    ? "direct"
+    : isOnHosts
+      ? "hosts"
+      : needsNamespaces(definition, nodes)
+        ? "namespaces"
+        : definition.network;
+  const suggested = parseValue(
+    `run.network of ${name}`,
+    run["network"],
+    choice(["links", "namespaces", "direct"]),
+    problems,
+  );
+  const network = required ?? placement.network ?? suggested;
+  refuse(
+    !isOnHosts && (placement.network ?? network) !== network,
+    invalidValue("--network", placement.network ?? "", `${name} requires ${network}`),
+  );
+  return { nodes, network };
+}
+
+export function describeDefinitionSupport(
+  definition: DatabaseDefinition,
+  { nodes, network = "namespaces" }: Pick<ConfiguredDatabase, "nodes" | "network">,
+): DatabaseSupport {
+  const { attach, leader, membership, maintain, clientNodes = nodes } = definition;
+  const findsLeaderByWrites = leader === undefined && isLeaderFoundByWrites(definition);
+  const hasLeader = leader !== undefined || findsLeaderByWrites;
+  const more: FaultKind[] = [
+    ...(membership !== undefined && nodes.length > 1 ? (["remove", "add"] as const) : []),
+    ...(maintain === undefined ? [] : (["maintenance"] as const)),
+  ];
+  const actions = NODE_ACTIONS.filter((action) => attach?.commands?.[action] !== undefined);
+  return {
+    operations: listOperations(definition),
+    transactions: definition.workloads,
+    faults: attach
+      ? describeAttachedSupport(actions, hasLeader)
+      : describeProcessSupport({
+          network,
+          hardware: describeHardware(definition),
+          hasLeader,
+          more,
+          hasOwnFiles: hasOwnFiles(definition),
+        }),
+    findsLeaderByWrites,
+    clientNodes:
+      clientNodes === "leader" ? "leader" : nodes.every((node) => clientNodes.includes(node)) ? "all" : "some",
+  };
+}
+
+/** No library can be loaded into the programs of an image or a container. */
+const hasOwnFiles = (definition: DatabaseDefinition): boolean =>
+  (definition.image !== undefined && definition.bin === undefined) || hasContainers(definition);
+
+export function describeHardware(definition: DatabaseDefinition): ExternalHardware {
+  const { clock, disk } = definition.hardware ?? {};
+  const canPreload = !hasOwnFiles(definition);
+  return {
+    ...(clock !== undefined && canPreload && { clock }),
+    ...(disk !== undefined && (disk !== "libfiu" || canPreload) && { disk: disk === "libfiu" ? disk : "tmpfs" }),
+  };
+}
+
+export function describePromises(definition: DatabaseDefinition, nodes: readonly string[]): Promised {
+  const { promises = {} } = definition;
+  const { registers = "linearizable", transactions = "strict-serializable", underFaults = true } = promises;
+  const except = (["watch", "lock", "log"] as const).filter((name) => promises[name] === false);
+  return { registers, transactions, except, underFaults, unpromised: listUnpromised(definition, nodes) };
+}
+
+/** Data that was synced and is then destroyed can only come back from a majority of other nodes. */
+function listUnpromised(
+  { membership, campaign }: DatabaseDefinition,
+  nodes: readonly string[],
+): NonNullable<TestSpec["unpromised"]> {
+  // A wiped member is replaced through the database's own interface.
+  const survived = nodes.length > 2 ? [...(campaign?.withFaults ?? []), ...(membership ? ["wipe"] : [])] : [];
+  return (["damage", "wipe"] as const).filter((kind) => !survived.includes(kind === "damage" ? "file-damage" : kind));
+}

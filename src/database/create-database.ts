@@ -1,0 +1,196 @@
+/** The `Database` of a definition: one that kvtest knows, or a user's. kvtest starts it, or attaches to a running cluster. */
+
+import { describePlacement } from "../cluster/cluster.js";
+import { findPreloadConflict } from "../cluster/fault-support.js";
+import { listMissing } from "../cluster/packages.js";
+import type {
+  Choices,
+  ClusterClients,
+  Database,
+  StartContext,
+  StartedDatabase,
+  ConfiguredDatabase,
+} from "../core/database.js";
+import { guaranteeAll, type Guarantees } from "../core/guarantees.js";
+import { UsageError } from "../core/usage-error.js";
+import { createDatabaseClient, type DatabaseDefinition, listOperations } from "./definition.js";
+import { readVersion, ProgramError } from "../cluster/installed-program.js";
+import { AdapterClient } from "./adapter-client.js";
+import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
+import { checkDefinition, findEndpoint, type ReachableCluster } from "./http/check-definition.js";
+import { type ChosenPrograms, choosePrograms, exportChoices, listProgramFiles } from "./choose-programs.js";
+import { startExternalCluster } from "./start-cluster.js";
+import {
+  type ChosenDatabase,
+  type DefinitionSource,
+  applySettings,
+  placeNodes,
+  describeDefinitionSupport,
+  describePromises,
+  describeHardware,
+} from "./configure.js";
+import { routeClients } from "./routing.js";
+import { addSubscribers } from "./subscribers.js";
+
+export function createDatabase(source: DefinitionSource, name: string): Database {
+  const options = typeof source.definition === "function" ? source.definition.options : {};
+  const meanings = Object.fromEntries(
+    Object.entries(options).map(([setting, { description = "" }]) => [`set ${setting}`, { unit: description }]),
+  );
+  return {
+    name,
+    takesAnySetting: typeof source.definition !== "function",
+    configure(settings, placement, problems) {
+      const chosen = applySettings(source, settings, placement, problems);
+      return chosen && configure(chosen, placeNodes(chosen.definition, placement, problems), meanings);
+    },
+    listChoices(settings) {
+      const chosen = applySettings(source, settings, {}, []);
+      return chosen === null ? [] : [listOffered(chosen.definition)];
+    },
+  };
+}
+
+/** A database that has a definition, for `kvtest doctor` and `kvtest init`. */
+export type DefinedDatabase = ConfiguredDatabase & { readonly chosen: ChosenDatabase };
+
+function configure(
+  chosen: ChosenDatabase,
+  placed: Pick<ConfiguredDatabase, "nodes" | "network">,
+  meanings: Guarantees["meanings"],
+): DefinedDatabase {
+  const { definition: written, settings, isBuiltIn, cwd } = chosen;
+  const { name, image, bin, attach, run: { nodes: _, network: __, ...defaults } = {} } = written;
+  let programs: Promise<ChosenPrograms> | null = null;
+  const findPrograms = (say?: (text: string) => void): Promise<ChosenPrograms> =>
+    (programs ??= choosePrograms(written, say));
+  return {
+    chosen,
+    ...placed,
+    info: {
+      name,
+      isBuiltIn,
+      version: null,
+      settings,
+      description: Object.entries(settings).map((setting) => setting.join("=")),
+      ...(image !== undefined && bin === undefined && { image }),
+      ...(attach && { isAttached: true }),
+      logs: "failures",
+      hasOwnClient: isBuiltIn,
+    },
+    support: describeDefinitionSupport(written, placed),
+    promises: describePromises(written, placed.nodes),
+    defaults,
+    campaign: written.campaign ?? {},
+    guarantees: () => ({ meanings, ...listPromises(chosen) }),
+    findProblems: ({ nemesis }) =>
+      describeHardware(written).disk === "libfiu" ? findPreloadConflict(nemesis.faults) : [],
+    async prepare(say) {
+      const refuse = (problems: readonly string[]) => new UsageError("this machine cannot run the test:", problems);
+      for (const note of written.notes ?? []) say(note);
+      // Another test may have changed PATH since the last call.
+      programs = null;
+      const found = await findPrograms(say).catch((error: unknown) => {
+        throw error instanceof ProgramError ? refuse([error.message]) : error;
+      });
+      for (const note of found.notes ?? []) say(note);
+      const missing = listMissing({
+        programs: placed.network === "hosts" ? [] : written.programs,
+        packages: written.packages,
+      });
+      if (missing.length > 0) throw refuse(missing);
+      const { version: command } = found.definition;
+      const version = command === undefined ? null : await readVersion(command);
+      return { info: { version, ...(found.image && { imageId: found.image.id }) }, env: exportChoices() };
+    },
+    listFiles: () => listProgramFiles(written, cwd),
+    removeKeys: (prefix) => removeOwnKeys(written, prefix),
+    async start(context) {
+      const { definition } = await findPrograms();
+      const { nodes, seed } = context.test;
+      const cluster = await (definition.attach === undefined
+        ? startExternalCluster({
+            ...describePlacement(context),
+            seed,
+            keyPrefix: context.keyPrefix,
+            database: definition,
+            cwd,
+          })
+        : AttachedCluster.open(nodes, definition));
+      try {
+        return await connectClients(cluster, { ...chosen, definition }, context);
+      } catch (error) {
+        await cluster.stop();
+        throw error;
+      }
+    },
+  };
+}
+
+/** Runs the preflight on a cluster that is ready, and makes its clients. They wait in its time. @throws DefinitionError */
+export async function connectClients(
+  cluster: ReachableCluster,
+  chosen: ChosenDatabase,
+  context: StartContext,
+): Promise<StartedDatabase> {
+  const { definition, cwd } = chosen;
+  const { time } = cluster;
+  const { writers, unreadable, exits } = await checkDefinition(cluster, chosen, context);
+  const direct = { ...describeClients(context, cluster, { definition, cwd }), unreadable };
+  const { test, keyPrefix } = context;
+  const clients = routeClients(direct, { definition, test, writers, time });
+  if (test.workload.check?.name !== "watch") return { cluster, exits, clients };
+  const open = (node: string) => createDatabaseClient(definition, cluster.endpointOf(node), cwd);
+  return { cluster, exits, clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs, time }) };
+}
+
+const listOffered = ({ campaign: { nodes, set = {} } = {}, attach }: DatabaseDefinition): Choices =>
+  attach !== undefined
+    ? {}
+    : {
+        ...(nodes && { nodes: nodes.map(String) }),
+        ...Object.fromEntries(Object.entries(set).map(([name, values]) => [`set ${name}`, values.map(String)])),
+      };
+
+/** A run expects everything of a user's database that promises nothing. That is no promise, so only what it states counts. */
+function listPromises({ definition: { name, promises = {} }, isBuiltIn }: ChosenDatabase): Guarantees {
+  const { registers = isBuiltIn ? "linearizable" : null } = promises;
+  const { underFaults = isBuiltIn || registers === "linearizable" } = promises;
+  const reason = `promised by ${name}`;
+  if (!underFaults) return {};
+  return registers === "linearizable" ? guaranteeAll(reason) : { durable: reason };
+}
+
+function describeClients(
+  { test, keyPrefix, observer, onExchange }: StartContext,
+  cluster: ReachableCluster,
+  { definition, cwd }: { readonly definition: DatabaseDefinition; readonly cwd: string },
+): ClusterClients {
+  const { clientNodes = test.nodes } = definition;
+  const reported = new Set<string>();
+  return {
+    homes: clientNodes === "leader" ? test.nodes : clientNodes,
+    serving: clientNodes === "leader" ? "leader" : "each",
+    open: (home, mapping) =>
+      new AdapterClient({
+        home,
+        open: () =>
+          createDatabaseClient(definition, cluster.endpointOf(home), cwd, (url) =>
+            findEndpoint(cluster, definition, url),
+          ),
+        timeoutMs: test.timeoutMs,
+        time: cluster.time,
+        mapping,
+        operations: test.workload.operations,
+        keyPrefix,
+        onExchange,
+        onUncaught: (message) => {
+          const error = `${home} ${message}`;
+          if (!reported.has(error)) observer.clientError(home, message);
+          reported.add(error);
+        },
+      }),
+    state: listOperations(definition).includes("dump") ? "dump" : "keys",
+    replicas: null,
+  };
+}

@@ -1,0 +1,235 @@
+/** Runs an external database as the nodes of a cluster. */
+
+import { get } from "node:http";
+import { connect } from "node:net";
+import { errorMessage } from "../../checker/base/text.js";
+import { type FaultKind, REAL_TIME } from "../../nemesis/index.js";
+import { poll } from "../../nemesis/timeout.js";
+import { openExternalHardware } from "../cluster/external-hardware.js";
+import { findFreePorts } from "../cluster/free-ports.js";
+import type { NodeSpec, ReadyCheck } from "../cluster/launch.js";
+import type { NodeProgram, RunningNode } from "../cluster/node-program.js";
+import { OWN_PREFIX } from "../core/client.js";
+import type { Address, Endpoint } from "../core/endpoint.js";
+import { addSecrets } from "../core/secrets.js";
+import { type DatabaseDefinition, type Membership, type NamedAddress, isLeaderFoundByWrites } from "./definition.js";
+import { runForeignCode } from "./foreign-code.js";
+import { createHttpClient } from "./http/http-client.js";
+import type { HttpTemplate } from "./http/http-template.js";
+import { resolveLaunchCommand, resolveNode } from "../cluster/node-definition.js";
+import { compileProbes } from "./http/probe.js";
+
+const READY_TIMEOUT_MS = 15_000;
+const FORMED_REQUEST_TIMEOUT_MS = 3_000;
+/** Shorter than the nemesis waits for an injection. */
+const CHANGE_TIMEOUT_MS = 20_000;
+const CHANGE_INTERVAL_MS = 100;
+
+interface ExternalProgramOptions {
+  readonly database: DatabaseDefinition;
+  /** With the helpers. */
+  readonly nodes: readonly string[];
+  /** Working directory of the nodes, unless the database definition has one. */
+  readonly cwd: string;
+  /** The run directory. */
+  readonly dir: string;
+  readonly seed: number;
+  readonly keyPrefix?: string;
+  /** The kinds of faults in the schedule. */
+  readonly faultKinds: ReadonlySet<FaultKind>;
+  /** Addresses of all nodes, for the function that finds the leader. Called only after the cluster has started. */
+  readonly addresses: () => readonly (Address & { readonly name: string })[];
+}
+
+export function createExternalProgram({
+  database,
+  nodes,
+  cwd,
+  dir,
+  seed,
+  keyPrefix,
+  faultKinds,
+  addresses,
+}: ExternalProgramOptions): NodeProgram {
+  const { leader, formed, prepare, maintain, membership } = database;
+  const config = compileProbes(database.hardware);
+  // Images are untrusted.
+  const withoutRoot = database.closed !== undefined || (database.image !== undefined && database.bin === undefined);
+  /** By node that has joined again: the members at that time. */
+  const joined = new Map<string, readonly string[]>();
+  const join = (spec: NodeSpec): NodeSpec => {
+    const members = joined.get(spec.name);
+    if (members === undefined) return spec;
+    return { ...spec, isJoining: true, peers: spec.peers.filter(({ name }) => members.includes(name)) };
+  };
+  const namedPorts = new Map<string, NodeSpec["ports"]>();
+  const addPorts = <T extends NamedAddress>(node: T): T => ({ ...node, ports: namedPorts.get(node.name) });
+  return {
+    launch: (spec, earlier) => {
+      const node = join({ ...addPorts(spec), peers: spec.peers.map(addPorts), isRestart: earlier !== null });
+      const command = resolveLaunchCommand(database, node);
+      const { env = {}, args = [] } = command;
+      // The node may log them without their names.
+      addSecrets(env);
+      for (const [i, flag] of args.entries()) if (flag.startsWith("-")) addSecrets({ [flag]: args[i + 1] });
+      return { cwd, ...command, withoutRoot };
+    },
+    closed: database.closed,
+    describeNode: (name) => ({ ...resolveNode(database, name), mayExit: database.mayExit }),
+    expectsLoopback: database.network !== "namespaces",
+    readyBy: "polling",
+    readyTimeoutMs: database.readyWithinMs ?? READY_TIMEOUT_MS,
+    // A link accepts connections even when its node is down, so the node is asked directly.
+    isReady: async ({ name, nodeAddress }, timeoutMs) => {
+      const { role, port, ready } = resolveNode(database, name);
+      const listens = role !== "helper" || (port ?? ready) !== undefined;
+      return !listens || isReady(ready ?? "tcp", nodeAddress, timeoutMs);
+    },
+    isJoinable: async (at) => {
+      const { role = "replica", container } = resolveNode(database, at.name);
+      // Compose does not wait for that either.
+      if (database.http === undefined || role !== "replica" || container !== undefined) return true;
+      return acceptsWrite(database.http, at);
+    },
+    ports: async (count) => {
+      const { ports: names = [] } = database;
+      const free = [...(await findFreePorts(count * (1 + names.length)))];
+      for (const node of nodes) namedPorts.set(node, Object.fromEntries(names.map((name) => [name, free.pop()!])));
+      return nodes.map((node, i) => resolveNode(database, node).port ?? free[i]!);
+    },
+    framing: null,
+    openHardware: (spec, options) =>
+      openExternalHardware({ ...options, spec, config, faultKinds, dir, seed, keyPrefix }),
+    leader:
+      leader === undefined
+        ? database.http !== undefined && isLeaderFoundByWrites(database)
+          ? findWriter.bind(null, database.http)
+          : null
+        : async () =>
+            typeof leader === "string" ? leader : runForeignCode(ignoreLaterErrors, () => leader(addresses())),
+    ...(formed === undefined
+      ? {}
+      : { isFormed: () => answersTrue(() => formed(addresses()), FORMED_REQUEST_TIMEOUT_MS) }),
+    ...(membership === undefined
+      ? {}
+      : {
+          membership: {
+            members: () => retry("no list of members", () => membership.list(addresses())),
+            remove: async (node) => void (await changeMembers(membership, addresses(), node, false)),
+            add: async (node) => void joined.set(node, await changeMembers(membership, addresses(), node, true)),
+          },
+        }),
+    ...(maintain === undefined
+      ? {}
+      : {
+          maintain: async (name) => {
+            const node = addresses().find((one) => one.name === name);
+            return node === undefined ? null : runForeignCode(ignoreLaterErrors, () => maintain(node));
+          },
+        }),
+    ...(prepare === undefined ? {} : { prepare: () => runForeignCode(ignoreLaterErrors, () => prepare(addresses())) }),
+  };
+}
+
+/** Without following a redirect. Never rejects. */
+function acceptsWrite(http: HttpTemplate, at: Endpoint): Promise<boolean> {
+  const client = createHttpClient(http, at);
+  const signal = AbortSignal.timeout(FORMED_REQUEST_TIMEOUT_MS);
+  const write = () => client.write(`${OWN_PREFIX}leader`, 1, { signal }).then(() => true);
+  return answersTrue(write, FORMED_REQUEST_TIMEOUT_MS).finally(() => client.close());
+}
+
+/** The node that is the first to accept a write; null: none does. */
+function findWriter(http: HttpTemplate, nodes: readonly RunningNode[]): Promise<string | null> {
+  const ask = async (node: RunningNode): Promise<string> => {
+    if (await acceptsWrite(http, { ...node, connect: () => connect(node.port, node.host) })) return node.name;
+    throw new Error("no leader");
+  };
+  return Promise.any(nodes.map(ask)).catch(() => null);
+}
+
+/** Databases refuse changes while they elect a leader, or shortly after another change. Resolves with the members. */
+function changeMembers(
+  membership: Membership,
+  nodes: readonly NamedAddress[],
+  name: string,
+  isMember: boolean,
+): Promise<readonly string[]> {
+  const node = nodes.find((one) => one.name === name);
+  if (node === undefined) throw new Error(`no node ${name}`);
+  return retry(`${name} could not ${isMember ? "join" : "leave"}`, async () => {
+    const members = await membership.list(nodes);
+    if (members.includes(name) === isMember) return members;
+    const current = nodes.filter((one) => members.includes(one.name));
+    await (isMember ? membership.add(node, current) : membership.remove(node, current));
+    return null;
+  });
+}
+
+/** Repeats the request until it resolves with an answer other than null. */
+async function retry<T>(what: string, request: () => Promise<T | null>): Promise<T> {
+  let problem = "no answer";
+  const attempt = () =>
+    runForeignCode(ignoreLaterErrors, request).catch((error: unknown) => {
+      problem = errorMessage(error);
+      return null;
+    });
+  const answer = await poll(CHANGE_TIMEOUT_MS, attempt, REAL_TIME, CHANGE_INTERVAL_MS);
+  if (answer === null) throw new Error(`${what}: ${problem}`);
+  return answer;
+}
+
+/** What such a function throws in a callback only means that it does not answer; its callers have timeouts. */
+export const ignoreLaterErrors = (): void => undefined;
+
+export const isReady = async (ready: ReadyCheck, address: Address, timeoutMs: number): Promise<boolean> =>
+  (await explainNotReady(ready, address, timeoutMs)) === null;
+
+/** Null if the node is ready. */
+export async function explainNotReady(ready: ReadyCheck, address: Address, timeoutMs: number): Promise<string | null> {
+  if (ready === "tcp") return (await acceptsConnections(address, timeoutMs)) ? null : "no connection";
+  if (typeof ready === "function") {
+    let problem = "no answer";
+    const ask = () =>
+      ready(address).catch((error: unknown) => {
+        problem = errorMessage(error);
+        return false;
+      });
+    return (await answersTrue(ask, timeoutMs)) ? null : problem;
+  }
+  return new Promise((resolve) => {
+    const request = get({ ...address, path: ready.http, timeout: timeoutMs, agent: false }, (response) => {
+      response.resume();
+      const { statusCode = 500 } = response;
+      resolve(statusCode < 400 ? null : `HTTP ${statusCode} for ${ready.http}`);
+    });
+    request.on("timeout", () => request.destroy(new Error("no answer")));
+    request.on("error", (error) => resolve(error.message));
+  });
+}
+
+/** False when the function fails or takes too long. */
+export function answersTrue(ask: () => Promise<boolean>, timeoutMs: number): Promise<boolean> {
+  const timeout = new Promise<boolean>((resolve) => setTimeout(resolve, timeoutMs, false).unref());
+  const answer = runForeignCode(ignoreLaterErrors, async () => {
+    try {
+      return await ask();
+    } catch {
+      return false;
+    }
+  });
+  return Promise.race([answer, timeout]);
+}
+
+function acceptsConnections(address: Address, timeoutMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ ...address, timeout: timeoutMs });
+    const end = (accepted: boolean): void => {
+      socket.destroy();
+      resolve(accepted);
+    };
+    socket.on("connect", () => end(true));
+    socket.on("timeout", () => end(false));
+    socket.on("error", () => end(false));
+  });
+}

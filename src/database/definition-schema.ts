@@ -1,0 +1,275 @@
+/** Validates definitions of databases that come from a file. The signatures of functions are checked by the compiler only. */
+
+import * as z from "zod";
+import { FAULT_KINDS } from "../../nemesis/fault.js";
+import { NODE_NAME } from "../../nemesis/system.js";
+import { NODE_ACTIONS } from "../cluster/launch.js";
+import { HAZARDS } from "../core/database.js";
+import { NETWORKS } from "../core/network.js";
+import { NODES_MAX, type ParseResult } from "../core/test-spec.js";
+import type { DatabaseDefinition } from "./definition.js";
+import { explainDaemonClient, NODE_ROLES } from "../cluster/node-definition.js";
+import { CLIENT_OPERATIONS } from "./program-client.js";
+import { WORKLOADS } from "../workload/presets.js";
+import { RESERVED } from "./node-definitions.js";
+
+const code = z.custom<(...args: never) => unknown>((value) => typeof value === "function", "expected a function");
+const status = z.int().min(100).max(599);
+const replies = z
+  .array(
+    z.union(
+      [
+        status,
+        z.string().min(1),
+        z
+          .record(z.string().regex(/^(?:status$|text$|\/)/), z.union([z.string(), z.number(), z.boolean(), z.null()]))
+          .refine((fields) => Object.keys(fields).length > 0 && status.optional().safeParse(fields["status"]).success),
+      ],
+      "expected a status, a text, or an object with status, text and JSON pointers, such as { /found: false }",
+    ),
+    "expected a list of replies, such as [404] or [{ /found: false }]",
+  )
+  .exactOptional();
+const request = z.strictObject({
+  method: z
+    .string()
+    .regex(/^[a-z]+$/i, "expected a method such as PUT")
+    .exactOptional(),
+  path: z.string().regex(/^\/[!-~]*$/, 'expected a path that begins with "/" and has no spaces, such as "/kv/{key}"'),
+  headers: z
+    .record(z.string().regex(/^[\w-]+$/), z.union([z.string().regex(/^[ -~]*$/), z.number()]).transform(String))
+    .exactOptional(),
+  body: z.string(`expected a text in quotes, such as '{"value":"{value}"}'`).exactOptional(),
+  value: z
+    .string()
+    .regex(/^\/|\{value\}/, 'expected a JSON pointer such as "/value", or a text such as "OK {value}"')
+    .exactOptional(),
+  ok: replies,
+  absent: replies,
+  mismatch: replies,
+  notDone: replies,
+});
+const someNodes = z
+  .union([z.array(z.string()).min(1), z.literal("leader")], 'expected names of nodes, or "leader"')
+  .exactOptional();
+const reading = z.union(
+  [
+    z.strictObject({
+      http: z.string().startsWith("/"),
+      value: z.string().startsWith("/").exactOptional(),
+    }),
+    code,
+  ],
+  { error: 'expected { http: "/path", value: "/pointer" } or a function' },
+);
+const hardware = z.strictObject({
+  clock: z.literal("libfaketime").exactOptional(),
+  readClock: reading.exactOptional(),
+  disk: z
+    .union([z.literal("libfiu"), z.strictObject({ tmpfsMb: z.number().min(1) })], {
+      error: 'expected "libfiu" or { tmpfsMb: 64 }',
+    })
+    .exactOptional(),
+  diskHits: reading.exactOptional(),
+});
+const word = z
+  .union([z.string(), z.number(), z.boolean()], 'expected text (a placeholder needs quotes: "{port}")')
+  .transform(String);
+const variables = z.record(z.string(), word);
+const launchTemplate = z
+  .strictObject({
+    command: z.string().min(1).exactOptional(),
+    args: z.array(word).exactOptional(),
+    env: variables.exactOptional(),
+    firstArgs: z.array(word).exactOptional(),
+    firstEnv: variables.exactOptional(),
+    files: z.record(z.string().regex(/^\w[\w.-]*$/, "expected the name of a file"), z.string()).exactOptional(),
+    cwd: z.string().exactOptional(),
+    peer: z.union([z.string(), z.array(word)]).exactOptional(),
+    separator: z.string().exactOptional(),
+  })
+  .superRefine((launch, context) => {
+    const message = explainDaemonClient(launch);
+    if (message !== null) context.addIssue({ code: "custom", message });
+  });
+const clientProgram = z.strictObject({
+  command: z.string().min(1),
+  args: z.array(z.union([z.string(), z.number()]).transform(String)).exactOptional(),
+  env: z.record(z.string(), z.union([z.string(), z.number()]).transform(String)).exactOptional(),
+  cwd: z.string().exactOptional(),
+  operations: z.array(z.enum(CLIENT_OPERATIONS)).min(1).exactOptional(),
+});
+const port = z.int().min(1).max(65_535);
+const nodeName = z
+  .string()
+  .regex(NODE_NAME, "expected letters, digits and . - _")
+  .refine((name) => name !== "clients", "reserved name");
+const commonToNodes = {
+  // Not a union, whose error would not say which field is wrong.
+  start: z
+    .unknown()
+    .transform((start, context) => {
+      const { data, error } = (typeof start === "function" ? code : launchTemplate).safeParse(start);
+      for (const { path, message } of error?.issues ?? []) context.addIssue({ code: "custom", path, message });
+      return data;
+    })
+    .exactOptional(),
+  port: port.exactOptional(),
+  ready: z
+    .union([z.literal("tcp"), z.strictObject({ http: z.string().startsWith("/") }), code], {
+      error: 'expected "tcp", { http: "/path" } or a function',
+    })
+    .exactOptional(),
+  restart: z.boolean().exactOptional(),
+};
+const programs = z.enum(["image", "machine"]).exactOptional();
+const container = z.strictObject({
+  image: z.string().min(1).exactOptional(),
+  build: z
+    .strictObject({
+      context: z.string(),
+      dockerfile: z.string().exactOptional(),
+      target: z.string().exactOptional(),
+      args: variables.exactOptional(),
+    })
+    .exactOptional(),
+  volumes: z.record(z.string().startsWith("/"), z.string().nullable()).exactOptional(),
+  programs,
+});
+const node = z.preprocess(
+  (given) => given ?? {},
+  z.strictObject({
+    ...commonToNodes,
+    role: z.enum(NODE_ROLES).exactOptional(),
+    after: z.array(z.string()).exactOptional(),
+    soonAfter: z.array(z.string()).exactOptional(),
+    hostNames: z.array(nodeName).exactOptional(),
+    published: z.array(port).exactOptional(),
+    container: container.exactOptional(),
+  }),
+);
+const model = z
+  .string({ error: "expected a model such as linearizable or serializable, or null" })
+  .nullable()
+  .exactOptional();
+const databaseDefinition = z
+  .strictObject({
+    name: z.string().min(1),
+    ...commonToNodes,
+    compose: z
+      .union(
+        [z.string().min(1), z.strictObject({ file: z.string().min(1), programs })],
+        "expected a file, or { file, programs }",
+      )
+      .exactOptional(),
+    nodes: z.record(nodeName, node).exactOptional(),
+    ports: z.array(z.string().regex(/^[\w-]+$/, "expected a name such as raft")).exactOptional(),
+    settings: z
+      .record(
+        z
+          .string()
+          .regex(/^[\w-]+$/)
+          .refine((name) => !RESERVED.includes(name), "kvtest fills this placeholder itself"),
+        word,
+      )
+      .exactOptional(),
+    attach: z
+      .strictObject({
+        endpoints: z
+          .array(z.string().regex(/^[^\s/]+:\d{1,5}$/, "expected host:port"))
+          .min(1)
+          .max(NODES_MAX),
+        commands: z.partialRecord(z.enum(NODE_ACTIONS), z.string().min(1)).exactOptional(),
+      })
+      .exactOptional(),
+    readyWithinMs: z.number().positive().exactOptional(),
+    network: z.enum(NETWORKS).exactOptional(),
+    closed: z
+      .strictObject({
+        ports: z.array(z.int().min(1).max(65_535)).exactOptional(),
+        hasPassword: z.boolean().exactOptional(),
+      })
+      .exactOptional(),
+    client: z
+      .union([clientProgram, code], "expected { command, args, env, cwd, operations } or a function")
+      .exactOptional(),
+    http: z
+      .strictObject({
+        read: request,
+        write: request,
+        cas: request.exactOptional(),
+        dump: request.exactOptional(),
+        greet: z.string().startsWith("/").exactOptional(),
+      })
+      .exactOptional(),
+    leader: z.union([z.string(), code], "expected the name of a node, or a function").exactOptional(),
+    membership: z.strictObject({ list: code, remove: code, add: code }).exactOptional(),
+    clientNodes: someNodes,
+    writeNodes: someNodes,
+    preflight: z.boolean().exactOptional(),
+    mayExit: z
+      .strictObject({
+        codes: z.array(z.int().min(0).max(255)).min(1).exactOptional(),
+        log: z.string().min(1).exactOptional(),
+      })
+      .exactOptional(),
+    formed: code.exactOptional(),
+    prepare: code.exactOptional(),
+    cleanUp: code.exactOptional(),
+    maintain: code.exactOptional(),
+    workloads: z
+      .array(z.enum([...WORKLOADS.keys()]))
+      .min(1)
+      .exactOptional(),
+    promises: z
+      .strictObject({
+        registers: model,
+        transactions: model,
+        watch: z.boolean().exactOptional(),
+        lock: z.boolean().exactOptional(),
+        log: z.boolean().exactOptional(),
+        underFaults: z.boolean().exactOptional(),
+      })
+      .exactOptional(),
+    programs: z
+      .array(
+        z.strictObject({
+          command: z.string().min(1),
+          package: z.string().min(1),
+          notLinkTo: z.string().min(1).exactOptional(),
+        }),
+      )
+      .exactOptional(),
+    campaign: z
+      .strictObject({
+        failoverMs: z.number().min(10).max(600_000).exactOptional(),
+        nodes: z.array(z.int().min(1).max(NODES_MAX)).min(1).exactOptional(),
+        set: z.record(z.string(), z.array(word).min(1)).exactOptional(),
+        withFaults: z.array(z.enum(HAZARDS)).exactOptional(),
+        withoutFaults: z.array(z.enum([...FAULT_KINDS, "kill-all"])).exactOptional(),
+      })
+      .exactOptional(),
+    image: z.string().min(1).exactOptional(),
+    files: z
+      .array(z.string().regex(/^(?!\/|.*(?:^|\/)\.\.(?:\/|$))/, "expected a path inside of the working directory"))
+      .exactOptional(),
+    packages: z.array(z.string()).exactOptional(),
+    version: z.array(z.string()).min(1).exactOptional(),
+    run: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).exactOptional(),
+    hardware: hardware.exactOptional(),
+  })
+  .refine(({ start, attach, compose, nodes }) => (start ?? attach ?? compose ?? nodes) !== undefined, {
+    path: ["start"],
+    error: "expected a command or a function, compose for a Compose file, or attach for a cluster that runs already",
+  })
+  .refine(({ client, http }) => (client === undefined) !== (http === undefined), {
+    error: "expected either client (a function or a program) or http (requests as data)",
+  });
+
+/** `input`: the default export of a module, the content of a YAML file, or what `define` returned. */
+export function parseDefinition(input: unknown): ParseResult<DatabaseDefinition> {
+  const parsed = databaseDefinition.safeParse(input);
+  if (parsed.success) return { ok: true, value: parsed.data as unknown as DatabaseDefinition };
+  const problems = parsed.error.issues.map(({ path, message }) => `${path.join(".") || "default export"}: ${message}`);
+  return { ok: false, problems };
+}

@@ -1,0 +1,212 @@
+/**
+ * Describes an external database: how to start a node, how to detect that it is ready, and how clients read and write.
+ * Each part is a function or a template in plain data, so that a YAML file can describe a database too.
+ */
+
+import type { ClusterDefinition, HardwareAccess, NodeAction } from "../cluster/launch.js";
+import type { Tolerance } from "../core/database.js";
+import type { Address, Endpoint } from "../core/endpoint.js";
+import type { NetworkKind } from "../core/network.js";
+import { type Options, type Preset, type Values, createPreset } from "../option.js";
+import { type ClientWith, type DatabaseClient, fillTemplate } from "./database-client.js";
+import { createHttpClient, type FindEndpoint } from "./http/http-client.js";
+import type { HttpTemplate } from "./http/http-template.js";
+import type { Probe } from "./http/probe.js";
+import { type ClientProgram, createProgramClient } from "./program-client.js";
+
+export type { ClientProgram, Probe };
+
+export {
+  type ChangeBatch,
+  type LockOptions,
+  type LogEntry,
+  type WatchOptions,
+  type OperationOptions,
+  type DatabaseClient,
+  DefiniteError,
+  type DefiniteErrorName,
+} from "./database-client.js";
+export { fillTemplate };
+export { applySteps, runSteps, type TransactionAccess } from "./run-steps.js";
+
+/** Which hardware faults can be injected into a node, and how kvtest confirms their effect. */
+export type HardwareFaultConfig = HardwareAccess<Probe>;
+
+/**
+ * What the documentation of a database promises. A run claims this by default. null: nothing. Default: registers
+ * are linearizable, transactions strictly serializable, and no acknowledged write is lost.
+ */
+export interface Promises {
+  /** Consistency model of reads, writes and compare-and-set of single keys, such as "linearizable" or "sequential". */
+  readonly registers?: string | null;
+  /** Isolation level of transactions, such as "strict-serializable" or "snapshot-isolation". */
+  readonly transactions?: string | null;
+  /** false: subscribers may miss changes, or receive them twice or out of order. */
+  readonly watch?: boolean;
+  /** false: a lock may get a second holder within a lease, or fencing tokens out of order. */
+  readonly lock?: boolean;
+  /** false: a log may lose, duplicate or reorder messages. */
+  readonly log?: boolean;
+  /** false: acknowledged writes may be lost after a fault, so a run with faults claims nothing. */
+  readonly underFaults?: boolean;
+}
+
+/** What `kvtest campaign` may vary. Each run takes one value of a list; repeat a value to make it more frequent. */
+export interface CampaignOffer extends Tolerance {
+  /** Numbers of nodes with which the promises hold, such as [3, 1, 3, 5]. Default: only that of `kvtest run`. */
+  readonly nodes?: readonly number[];
+  /** Values of settings that make rare paths common, such as { "snapshot-count": [10, 100000] }. */
+  readonly set?: { readonly [setting: string]: readonly (string | number | boolean)[] };
+}
+
+export type NamedAddress = Address & { readonly name: string };
+
+/** A cluster that is already running. */
+export interface AttachConfig {
+  /** `host:port` of each node: n1, n2, ... */
+  readonly endpoints: readonly string[];
+  /**
+   * Shell commands for faults, such as { kill: "ssh {host} systemctl kill -s KILL etcd", start: "ssh {host} systemctl start
+   * etcd" }. They may contain {name}, {host} and {port}. Pauses need a `ready` that sends a request, because a paused node
+   * still accepts connections.
+   */
+  readonly commands?: { readonly [action in NodeAction]?: string };
+}
+
+/** Changes the members of the cluster through the database's own interface. `members`: the current ones. */
+export interface Membership {
+  /** The names of the members, as any of the nodes reports them. */
+  readonly list: (nodes: readonly NamedAddress[]) => Promise<readonly string[]>;
+  /** The node is stopped afterwards. */
+  readonly remove: (node: NamedAddress, members: readonly NamedAddress[]) => Promise<void>;
+  /** The node is started afterwards, without any data. */
+  readonly add: (node: NamedAddress, members: readonly NamedAddress[]) => Promise<void>;
+}
+
+/** How to start a database and talk to it. `F`: the operations that its client has for a custom workload. */
+export interface DatabaseDefinition<F extends string = never> extends ClusterDefinition {
+  /** A Compose file, relative to the definition. Its services become `nodes`. `programs`: see `Container`. */
+  readonly compose?: string | { readonly file: string; readonly programs?: "image" | "machine" };
+  /** How long a node may take to become ready, ms. Default 15000. */
+  readonly readyWithinMs?: number;
+  /** Set either `client` (code, or a program in any language) or `http` (request templates). */
+  readonly client?: ((at: Endpoint) => ClientWith<F>) | ClientProgram;
+  readonly http?: HttpTemplate;
+  /**
+   * namespaces: the nodes need their own addresses, for example because all use the same ports; requires Linux. links: they
+   * run in the network of this machine, for example because they need a service there. direct: the same without network
+   * faults. Default: namespaces where they are possible, otherwise links.
+   */
+  readonly network?: NetworkKind;
+  /** Default: only faults in the files of a stopped node. */
+  readonly hardware?: HardwareFaultConfig;
+  /** Returns the name of the current leader, so that faults can target it. A name: the leader is fixed. */
+  readonly leader?: string | ((nodes: readonly NamedAddress[]) => Promise<string | null>);
+  /** For the fault `remove`. It is retried until `list` shows the change. */
+  readonly membership?: Membership;
+  /** Test this running cluster instead of starting one. */
+  readonly attach?: AttachConfig;
+  /**
+   * The nodes that clients connect to, for example a fixed primary. Each of them must serve clients at the end of a run.
+   * "leader": only the current leader serves clients, and they follow it. Default: all.
+   */
+  readonly clientNodes?: readonly string[] | "leader";
+  /**
+   * The nodes that get the writes of all clients. "leader": those that accept writes at the time. Default: "leader" if
+   * `clientNodes` is, else as the preflight finds, or else each client's own node.
+   */
+  readonly writeNodes?: readonly string[] | "leader";
+  /** false: the requests of `http` are not tried out before a run. */
+  readonly preflight?: boolean;
+  /**
+   * Whether the nodes have formed a cluster, for example whether all replicas follow a primary. Clients and faults begin when
+   * it returns true; after the faults kvtest waits for it again. Default: as soon as every node is ready.
+   */
+  readonly formed?: (nodes: readonly NamedAddress[]) => Promise<boolean>;
+  /** Called once, when the cluster has formed and before the first client, for example to create a table. */
+  readonly prepare?: (nodes: readonly NamedAddress[]) => Promise<void>;
+  /**
+   * Removes the keys that begin with `prefix` from a running cluster, after a valid run, and what `prepare` created if no other
+   * run uses it. Called for one node after the other until it does not throw. Default: the keys stay.
+   */
+  readonly cleanUp?: (node: NamedAddress, prefix: string) => Promise<void>;
+  /**
+   * Runs the database's own maintenance on a node, for the fault `maintenance`. Resolves to what the node reports; null: it had
+   * nothing to do.
+   */
+  readonly maintain?: (node: NamedAddress) => Promise<string | null>;
+  /** The workloads that `transact` supports, such as ["total-queue"]. Default: all. */
+  readonly workloads?: readonly string[];
+  readonly promises?: Promises;
+  readonly campaign?: CampaignOffer;
+  /** Take the programs from this container image, such as "postgres:17". */
+  readonly image?: string;
+  /** For the user: what kvtest guessed in the Compose file, and what it does not honour. Set by kvtest. */
+  readonly notes?: readonly string[];
+  /**
+   * Files and folders that the start command needs, relative to its working directory. They are copied to remote hosts.
+   */
+  readonly files?: readonly string[];
+  /** Command that prints the version for the report. */
+  readonly version?: readonly string[];
+  /** Options of a test that suit this database, such as { nodes: 3 }. Those of the test have precedence. */
+  readonly run?: { readonly [option: string]: string | number | boolean };
+}
+
+/** A definition that depends on settings, which `--set name=value` changes. Call it with settings to get the definition. */
+export type DatabasePreset<Shape extends Options = Options> = Preset<Shape, DatabaseDefinition>;
+
+/**
+ * Checks the types of a definition, and returns it. With `settings` (see `setting`) and `define`, it returns a preset.
+ *
+ * @example
+ * const database = defineDatabase({
+ *   name: "my-store",
+ *   start: { command: "./my-store", args: ["--port", "{port}", "--peers", "{peers}"] },
+ *   http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } },
+ * });
+ */
+export function defineDatabase<F extends string = never>(definition: DatabaseDefinition<F>): DatabaseDefinition<F>;
+export function defineDatabase<Shape extends Options>(preset: {
+  readonly settings: Shape;
+  readonly define: (settings: Values<Shape>) => DatabaseDefinition;
+}): DatabasePreset<Shape>;
+export function defineDatabase(
+  given: DatabaseDefinition | { readonly settings: Options; readonly define: DatabasePreset["create"] },
+): object {
+  return "define" in given ? createPreset(null, given.settings, given.define) : given;
+}
+
+/** `cwd`: default working directory of a client program. @throws when the definition has neither a client nor a template */
+export function createDatabaseClient(
+  { name, client, http }: DatabaseDefinition,
+  at: Endpoint,
+  cwd: string,
+  findEndpoint?: FindEndpoint,
+): DatabaseClient {
+  if (typeof client === "function") return client(at);
+  if (client !== undefined) return createProgramClient({ cwd, ...client }, at);
+  if (http !== undefined) return createHttpClient(http, at, findEndpoint);
+  throw new Error(`invalid database ${name}: expected client or http`);
+}
+
+function refuseToConnect(): never {
+  throw new Error("a database client must not connect before its first operation");
+}
+
+/** Creates a client in code to see which methods it has. */
+export function listOperations({ client, http }: DatabaseDefinition): readonly string[] {
+  if (client === undefined) return Object.keys(http ?? {}).filter((name) => name !== "greet");
+  if (typeof client !== "function") return client.operations ?? ["read", "write"];
+  const created = client({ name: "n1", host: "127.0.0.1", port: 0, connect: refuseToConnect });
+  const names: string[] = [];
+  for (let part: object = created; part !== null && part !== Object.prototype; part = Object.getPrototypeOf(part))
+    names.push(...Object.getOwnPropertyNames(part));
+  const methods = names.filter((name) => typeof Reflect.get(created, name) === "function");
+  created.close?.();
+  return methods;
+}
+
+/** Whether the leader is the node that accepts a write, for lack of a `leader` that names it. */
+export const isLeaderFoundByWrites = ({ http, attach, clientNodes, writeNodes }: DatabaseDefinition): boolean =>
+  http !== undefined && attach === undefined && (writeNodes ?? clientNodes) === "leader";

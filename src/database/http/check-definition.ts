@@ -1,0 +1,81 @@
+/** Runs the preflight on a cluster that has just started, and decides whether the run goes on. */
+
+import type { NodeExit } from "../../../checker/run/run-record.js";
+import type { StartContext } from "../../core/database.js";
+import type { Endpoint } from "../../core/endpoint.js";
+import type { TestCluster } from "../../core/test-cluster.js";
+import type { DatabaseDefinition } from "../definition.js";
+import { findNodeAt } from "../../cluster/node-definition.js";
+import { PROBE_PREFIX } from "../../run/await-replicas.js";
+import type { ChosenDatabase } from "../configure.js";
+import { DefinitionError, type PreflightOptions, type PreflightResult, runPreflight } from "./preflight.js";
+
+export type ReachableCluster = TestCluster & { endpointOf(node: string): Endpoint };
+
+/** The node that a URL names: by its address, its name, or its port on this machine. */
+export function findEndpoint(cluster: ReachableCluster, definition: DatabaseDefinition, url: URL): Endpoint | null {
+  const port = Number(url.port || 80);
+  const named = findNodeAt(definition, url.hostname, port);
+  const isLocal = ["localhost", "127.0.0.1", "0.0.0.0"].includes(url.hostname);
+  const found = cluster.nodes.filter(({ name }) => {
+    if (named !== null) return name === named;
+    const own = cluster.directAddressOf?.(name);
+    return url.hostname === name || (own?.port === port && (isLocal || own.host === url.hostname));
+  });
+  return found.length === 1 ? cluster.endpointOf(found[0]!.name) : null;
+}
+
+const EXIT_LINES = 8;
+
+/** A node that exits after the requests have worked is the database's failure, and explains what follows. */
+export async function inspectCluster(
+  cluster: ReachableCluster,
+  { definition, keyPrefix, signal }: Pick<PreflightOptions, "definition" | "keyPrefix" | "signal">,
+): Promise<PreflightResult & { readonly exits: readonly NodeExit[] }> {
+  const exits: NodeExit[] = [];
+  const stopWatching = cluster.watchExits?.((exit) => void exits.push(exit));
+  const result = await runPreflight({
+    definition,
+    endpoints: cluster.nodes.map(({ name }) => cluster.endpointOf(name)),
+    findEndpoint: (url) => findEndpoint(cluster, definition, url),
+    keyPrefix: `${keyPrefix}${PROBE_PREFIX}P`,
+    signal,
+    time: cluster.time,
+  }).finally(stopWatching);
+  const [exit] = exits;
+  if (result.mistake === null || exit === undefined) return { ...result, exits };
+  if (result.hasWorked && exit.allowed === null) return { ...result, mistake: null, exits };
+  const output = [`${exit.node} exited (${exit.status}):`, ...exit.log.slice(-EXIT_LINES).map((line) => `  ${line}`)];
+  const evidence = [...(result.mistake.evidence ?? []), ...output];
+  return { ...result, mistake: { ...result.mistake, evidence }, exits };
+}
+
+/** `writers`: null without a preflight. @throws DefinitionError */
+export async function checkDefinition(
+  cluster: ReachableCluster,
+  { definition, locate }: ChosenDatabase,
+  { test, keyPrefix, observer, skipsPreflight = false, signal = new AbortController().signal }: StartContext,
+): Promise<{
+  readonly writers: readonly string[] | null;
+  readonly unreadable: readonly string[];
+  readonly exits: readonly NodeExit[];
+}> {
+  const skipped = { writers: null, unreadable: [], exits: [] };
+  const { http, preflight = true, clientNodes = test.nodes, writeNodes } = definition;
+  if (http === undefined || !preflight || skipsPreflight) return skipped;
+  const result = await inspectCluster(cluster, { definition: { ...definition, http }, keyPrefix, signal }).catch(
+    (error: unknown) => {
+      if (!signal.aborted) throw error;
+      return null;
+    },
+  );
+  if (result === null) return skipped;
+  const { mistake, warnings, writers } = result;
+  if (mistake !== null) throw new DefinitionError(definition.name, mistake, locate);
+  for (const warning of warnings) observer.warning(warning);
+  if (writeNodes === undefined && clientNodes !== "leader" && writers.length > 0 && writers.length < clientNodes.length)
+    observer.warning(
+      `only ${writers.join(", ")} accepted writes, so they go to the nodes that do (writeNodes: leader)`,
+    );
+  return result;
+}

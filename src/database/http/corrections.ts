@@ -1,0 +1,143 @@
+/** Finds the mistakes in request templates, and derives their corrections from replies. */
+
+import { isObject, type Json, type JsonObject, sameJson } from "../../../checker/base/json.js";
+import {
+  addDefaults,
+  decodeValue,
+  type HttpOperation,
+  type HttpRequest,
+  type HttpTemplate,
+  isJsonTemplate,
+  isSuccess,
+  NOT_FOUND,
+  type ParsedReply,
+  PLACEHOLDER,
+  type ReplyPattern,
+} from "./http-template.js";
+
+/** What is wrong with a definition. */
+export interface Mistake {
+  /** Such as ["http", "read", "value"]. */
+  readonly field: readonly string[];
+  readonly problem: string;
+  /** Requests and replies, or the output of a node. */
+  readonly evidence?: readonly string[];
+  /** The value of the field that fits the replies. Absent: it is not known. */
+  readonly correction?: Json;
+  readonly advice?: string;
+}
+
+const OPERANDS: { readonly [f in HttpOperation]: readonly string[] } = {
+  read: ["key"],
+  write: ["key", "value"],
+  cas: ["key", "from", "to"],
+  dump: [],
+};
+
+/** Stores answer so when they give up waiting, for example for a quorum. */
+const SERVER_ERRORS: readonly ReplyPattern[] = [500, 502, 503, 504];
+
+/** The first mistake that shows without a request, or that would show only under faults. */
+export function findTemplateMistake(template: HttpTemplate): Mistake | null {
+  for (const f of ["read", "write", "cas", "dump"] as const) {
+    const mistake = template[f] && findRequestMistake(f, addDefaults(f, template[f]));
+    if (mistake) return { ...mistake, field: ["http", f, ...mistake.field] };
+  }
+  return null;
+}
+
+function findRequestMistake(f: HttpOperation, spec: HttpRequest): Mistake | null {
+  const { path, body = "", headers = {}, value = "" } = spec;
+  const texts = Object.entries({ path, body, headers: Object.values(headers).join() });
+  const expected = OPERANDS[f].map((name) => `{${name}}`);
+  for (const [field, text] of texts) {
+    const unknown = text.match(PLACEHOLDER)?.find((one) => !expected.includes(one));
+    if (unknown !== undefined)
+      return { field: [field], problem: `unknown placeholder ${unknown} (expected ${expected.join(", ") || "none"})` };
+  }
+  const sent = [...texts.map(([, text]) => text), f === "read" ? value : ""].join();
+  const unsent = expected.find((one) => !sent.includes(one));
+  if (unsent !== undefined)
+    return { field: [unsent === "{key}" ? "path" : "body"], problem: `the request does not contain ${unsent}` };
+  if (/^\s*\{\s*(?:["']|\w+\s*:)/.test(body) && !isJsonTemplate(body))
+    return { field: ["body"], problem: `invalid JSON: ${body}` };
+  for (const field of ["notDone", "absent", "mismatch"] as const) {
+    const status = spec[field]?.find((one) => SERVER_ERRORS.includes(one));
+    if (typeof status !== "number") continue;
+    const why = f === "read" ? "the key may exist" : "the write may have been stored on some nodes, and survive";
+    return {
+      field: [field],
+      problem: `after status ${status} ${why}, so kvtest could accuse a correct store`,
+      advice: `remove ${status}; if one such reply is a guarantee, name it: { status: ${status}, text: "..." }`,
+    };
+  }
+  return null;
+}
+
+/** Other forms of a write that the store refuses, each with one field changed. */
+export function listWriteVariants(
+  write: HttpRequest,
+  status: number,
+): readonly (readonly ["method" | "body", string])[] {
+  const { method, body } = addDefaults("write", write);
+  const methods = ([404, 405, 501].includes(status) ? ["PUT", "POST"] : []).filter(
+    (one) => one !== method.toUpperCase(),
+  );
+  const requoted = body?.replace(/"\{value\}"|\{value\}/, (one) => (one === "{value}" ? '"{value}"' : "{value}"));
+  const wrapped = body === "{value}" ? ['{"value":"{value}"}', '{"value":{value}}'] : [];
+  const bodies = [...wrapped, ...(requoted === undefined || requoted === body ? [] : [requoted])];
+  return [...methods.map((one) => ["method", one] as const), ...bodies.map((one) => ["body", one] as const)];
+}
+
+/** Every value in a document with its JSON pointer, in which the key is {key}. Outer values come first. */
+function listMembers(json: Json, key: string, pointer = ""): readonly (readonly [string, Json])[] {
+  const members = typeof json === "object" && json !== null ? Object.entries(json as JsonObject) : [];
+  const escape = (name: string): string => name.replaceAll("~", "~0").replaceAll("/", "~1").replaceAll(key, "{key}");
+  return [[pointer, json], ...members.flatMap(([name, one]) => listMembers(one, key, `${pointer}/${escape(name)}`))];
+}
+
+/** The setting of `value` that finds the value in this reply. "": the whole reply. Null: it has none. */
+export function findValue({ json, text }: ParsedReply, key: string, value: number): string | null {
+  const found = listMembers(json ?? null, key).find(([, one]) => sameJson(decodeValue(one), value));
+  if (found !== undefined) return found[0];
+  const parts = text.trim().replaceAll(key, "{key}").split(String(value));
+  return parts.length === 2 && !isObject(json) && text.length < 200 ? parts.join("{value}") : null;
+}
+
+/**
+ * What tells the reply for a missing key from other replies. `place`: `value` of the read. Null: nothing that a server error
+ * would not have too.
+ */
+export function describeAbsence(reply: ParsedReply, key: string, place: string | undefined): ReplyPattern | null {
+  const { status, json, text } = reply;
+  if (status === 404) return status;
+  const withStatus: { readonly [field: string]: number } = isSuccess(status) ? {} : { status };
+  const phrase = NOT_FOUND.exec(text.replaceAll(key, ""))?.[0];
+  if (phrase !== undefined) return isSuccess(status) ? phrase : { status, text: phrase };
+  if (status >= 500) return null;
+  const members = listMembers(json ?? null, key).slice(1);
+  const flag = members.find(([pointer, one]) => one === false && /found|exist|present|hit/i.test(pointer));
+  if (flag !== undefined) return { ...withStatus, [flag[0]]: false };
+  if (isObject(json) && place?.startsWith("/") === true) {
+    // Such as -1. Workloads write small numbers, so 0 cannot stand for a missing key.
+    const held = members.find(([pointer]) => pointer === place)?.[1] ?? null;
+    if (typeof held === "number" && held >= 0) return null;
+    if (held !== null) return typeof held === "object" ? null : { ...withStatus, [place]: held };
+    const echo = members.find(([, one]) => one === key);
+    return { ...withStatus, ...(echo && { [echo[0]]: "{key}" }), [place]: null };
+  }
+  const line = text.trim().replaceAll(key, "{key}");
+  if (line === "") return status;
+  return line.length > 80 || /^"?\d+"?$/.test(line) ? null : isSuccess(status) ? line : { status, text: line };
+}
+
+/** The members that mark a successful reply, such as { "/status": "ok" }; null: it has none. */
+export function describeSuccess({ json }: ParsedReply): ReplyPattern | null {
+  const marks = Object.entries(isObject(json) ? json : {}).flatMap(([name, value]) =>
+    /^(?:ok|success|status|result)$/i.test(name) &&
+    (value === true || /^(?:ok|success)$/i.test(JSON.stringify(value).slice(1, -1)))
+      ? [[`/${name}`, value as string | true] as const]
+      : [],
+  );
+  return marks.length === 0 ? null : Object.fromEntries(marks);
+}

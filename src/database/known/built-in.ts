@@ -1,0 +1,51 @@
+/** What kvtest knows about a database that it can test without a definition from the user. */
+
+import { randomBytes } from "node:crypto";
+import type { LaunchCommand } from "../../cluster/launch.js";
+import type { DatabasePreset, DatabaseDefinition } from "../definition.js";
+import { type Options, type Values, createPreset } from "../../option.js";
+
+export type KnownDatabase<Shape extends Options = Options> = DatabasePreset<Shape> & {
+  /** What kvtest has found. `test/soak/databases.soak.ts` repeats these runs and updates the table in README.md. */
+  readonly results: readonly KnownResult[];
+};
+
+export const defineKnownDatabase = <Shape extends Options>(
+  name: string,
+  known: Pick<KnownDatabase, "results"> & {
+    readonly settings: Shape;
+    readonly define: (settings: Values<Shape>) => DatabaseDefinition;
+  },
+): KnownDatabase<Shape> => Object.assign(createPreset(name, known.settings, known.define), { results: known.results });
+
+/** Real servers are slower than the reference store. Distinct values show every lost write. */
+export const RUN_DEFAULTS = { rate: 200, workload: "unique-register" } as const;
+
+/** `script`: for sh, run in `dataDir`. */
+export const runScript = (dataDir: string, script: string): LaunchCommand => ({
+  command: "sh",
+  args: ["-ec", script],
+  cwd: dataDir,
+});
+
+/** The password of the servers that kvtest starts. It must not be on a command line, which every user can read. */
+export class Password {
+  #value: string | null = null;
+
+  /** For the start of a server. The first call draws it. */
+  forServer(): string {
+    return (this.#value ??= randomBytes(16).toString("hex"));
+  }
+
+  /** Undefined: kvtest has not started the servers, so clients log in as the environment says. */
+  forClient(): string | undefined {
+    return this.#value ?? undefined;
+  }
+}
+
+export interface KnownResult {
+  /** Of `kvtest run`, in addition to --db. */
+  readonly flags: string;
+  /** The violation; null: the run is valid. */
+  readonly found: string | null;
+}

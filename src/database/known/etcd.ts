@@ -1,0 +1,294 @@
+/** etcd, over its JSON gateway. */
+
+import { type IncomingMessage, request as startRequest } from "node:http";
+import { json, text as readText } from "node:stream/consumers";
+import type { Json } from "../../../checker/history/event.js";
+import {
+  applySteps,
+  type ChangeBatch,
+  type DatabaseClient,
+  DefiniteError,
+  type NamedAddress,
+  type WatchOptions,
+} from "../definition.js";
+import { setting } from "../../option.js";
+import { RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
+
+const PEER_PORT = 2380;
+const STATUS_TIMEOUT_MS = 500;
+const CHANGE_TIMEOUT_MS = 7_000;
+const MAINTENANCE_TIMEOUT_MS = 20_000;
+
+/** etcd as kvtest starts it. Call it with its settings. */
+export const etcd = defineKnownDatabase("etcd", {
+  settings: {
+    reads: setting("serializable: a node answers reads from its own state, which may be old", [
+      "linearizable",
+      "serializable",
+    ]),
+    "snapshot-count": setting("entries between two snapshots", ["100000", "100", "10"]),
+  },
+  results: [
+    { flags: "--nemesis partition,kill", found: null },
+    { flags: "--nemesis kill --target all", found: null },
+    { flags: "--nemesis remove,partition", found: null },
+    { flags: "--workload list-append --nemesis partition,pause", found: null },
+    { flags: "--set reads=serializable --expect linearizable --nemesis partition", found: "stale reads" },
+    { flags: "--workload watch --nemesis partition,kill", found: null },
+    { flags: "--workload lock --nemesis partition,kill,pause", found: null },
+    {
+      flags:
+        '--workload lock --set workload.fencing=off --expect lock --faults "at 1s pause n1 for 4s; at 6s pause n2 for 4s; at 11s pause n3 for 4s" --time-limit 16',
+      found: "two holders of a lock",
+    },
+  ],
+  define: ({ reads, "snapshot-count": snapshotCount = "" }) => ({
+    name: "etcd",
+    programs: [{ command: "etcd", package: "etcd" }],
+    version: ["etcd", "--version"],
+    // Members know each other by one address, so links cannot stand between them.
+    network: "namespaces",
+    closed: { ports: [PEER_PORT] },
+    start: ({ name, host, port, dataDir, peers, isJoining = false }) => {
+      const clientUrl = `http://${host}:${port}`;
+      const peerUrl = peerUrlOf(host);
+      const members = [{ name, host }, ...peers].map((node) => `${node.name}=${peerUrlOf(node.host)}`);
+      const options = {
+        name,
+        "data-dir": `${dataDir}/etcd`,
+        "listen-client-urls": clientUrl,
+        "advertise-client-urls": clientUrl,
+        "listen-peer-urls": peerUrl,
+        "initial-advertise-peer-urls": peerUrl,
+        "initial-cluster": members.join(","),
+        "initial-cluster-state": isJoining ? "existing" : "new",
+        "snapshot-count": snapshotCount,
+      };
+      const args = Object.entries(options).flatMap(([option, value]) => [`--${option}`, value]);
+      return { command: "etcd", args, cwd: dataDir };
+    },
+    ready: { http: "/health" },
+    run: RUN_DEFAULTS,
+    campaign: {
+      failoverMs: 1500,
+      nodes: [3, 1, 3],
+      set: { "snapshot-count": [100_000, 100, 100, 10] },
+      withFaults: ["power-failure"],
+    },
+    leader: async (nodes) => (await findLeader(nodes))?.name ?? null,
+    membership: {
+      list: async (nodes) => {
+        const hosts = (await listMembers(nodes)).map(({ peerURLs: [url = ""] }) => new URL(url).hostname);
+        return nodes.filter(({ host }) => hosts.includes(host)).map(({ name }) => name);
+      },
+      remove: async ({ host }, members) => {
+        const member = (await listMembers(members)).find(({ peerURLs }) => peerURLs.includes(peerUrlOf(host)));
+        if (member !== undefined) await askLeader(members, "cluster/member/remove", { ID: member.ID });
+      },
+      add: async ({ host }, members) =>
+        void (await askLeader(members, "cluster/member/add", { peerURLs: [peerUrlOf(host)] })),
+    },
+    cleanUp: async ({ host, port }, prefix) =>
+      void (await postJson(
+        `http://${host}:${port}/v3/kv/deleterange`,
+        rangeOf(prefix),
+        AbortSignal.timeout(CHANGE_TIMEOUT_MS),
+      )),
+    maintain: compact,
+    promises: reads === "serializable" ? { registers: null, transactions: "serializable" } : {},
+    client: ({ host, port }) => createClient(`http://${host}:${port}/v3/`, reads === "serializable"),
+  }),
+});
+
+const peerUrlOf = (host: string): string => `http://${host}:${PEER_PORT}`;
+
+interface Member {
+  readonly ID: string;
+  readonly peerURLs: readonly string[];
+}
+const listMembers = async (nodes: readonly NamedAddress[]): Promise<readonly Member[]> =>
+  ((await askLeader(nodes, "cluster/member/list", {})) as { readonly members: readonly Member[] }).members;
+
+/** Other nodes may not know the latest change of the members yet. */
+async function askLeader(nodes: readonly NamedAddress[], path: string, body: object): Promise<unknown> {
+  const leader = await findLeader(nodes);
+  if (leader === null) throw new Error("no node leads");
+  return postJson(`http://${leader.host}:${leader.port}/v3/${path}`, body, AbortSignal.timeout(CHANGE_TIMEOUT_MS));
+}
+
+async function findLeader(nodes: readonly NamedAddress[]): Promise<NamedAddress | null> {
+  const leading = await Promise.all(nodes.map((node) => readLeadingTerm(node)));
+  const latest = Math.max(...leading);
+  return latest < 0 ? null : (nodes[leading.indexOf(latest)] ?? null);
+}
+
+/** Deletes old versions of all keys, and returns their space to the file system. */
+async function compact({ host, port }: { readonly host: string; readonly port: number }): Promise<string> {
+  const signal = AbortSignal.timeout(MAINTENANCE_TIMEOUT_MS);
+  const ask = (path: string, body = {}) => postJson(`http://${host}:${port}/v3/${path}`, body, signal);
+  const before = (await ask("maintenance/status")) as Status;
+  const { revision } = before.header;
+  await ask("kv/compaction", { revision, physical: true });
+  await ask("maintenance/defragment");
+  const after = (await ask("maintenance/status")) as Status;
+  return `compacted revision ${revision}, database ${before.dbSize} -> ${after.dbSize} bytes`;
+}
+
+/** The term in which the node leads; -1 if it does not lead or answer. */
+async function readLeadingTerm({ host, port }: { readonly host: string; readonly port: number }): Promise<number> {
+  const signal = AbortSignal.timeout(STATUS_TIMEOUT_MS);
+  const status = await postJson(`http://${host}:${port}/v3/maintenance/status`, {}, signal).catch(() => null);
+  const { leader, header, raftTerm } = (status ?? {}) as Partial<Status>;
+  return leader !== undefined && leader === header?.member_id ? Number(raftTerm) : -1;
+}
+
+interface Status {
+  readonly leader: string;
+  readonly header: { readonly member_id: string; readonly revision: string };
+  readonly dbSize: string;
+  readonly raftTerm: string;
+}
+
+/** Keys and values are in base64. Numbers are strings. */
+interface Entry {
+  readonly key: string;
+  readonly value: string;
+  readonly mod_revision: string;
+}
+interface RangeResponse {
+  readonly kvs?: readonly Entry[];
+}
+interface TxnResponse {
+  readonly header: { readonly revision: string };
+  readonly succeeded?: boolean;
+  readonly responses?: readonly { readonly response_range?: RangeResponse }[];
+}
+
+const encode = (text: string): string => Buffer.from(text).toString("base64");
+const decode = (text: string): string => Buffer.from(text, "base64").toString();
+// Written by this client.
+const valueOf = ({ value }: Entry): Json => JSON.parse(decode(value)) as Json;
+/** The keys that begin with the prefix. Those of kvtest are ASCII. */
+const rangeOf = (prefix: string) => ({ key: encode(prefix || "\0"), range_end: encode(`${prefix}\x7f`) });
+const put = (key: string, value: Json) => ({ key: encode(key), value: encode(JSON.stringify(value)) });
+
+function createClient(url: string, serializable: boolean): DatabaseClient {
+  const range = async (request: object, signal: AbortSignal): Promise<readonly Entry[]> =>
+    ((await postJson(`${url}kv/range`, request, signal)) as RangeResponse).kvs ?? [];
+  const txn = async (request: object, signal: AbortSignal): Promise<TxnResponse> =>
+    (await postJson(`${url}kv/txn`, request, signal)) as TxnResponse;
+  return {
+    read: async (key, { signal }) => {
+      const [entry] = await range({ key: encode(key), serializable }, signal);
+      return entry === undefined ? null : valueOf(entry);
+    },
+    write: async (key, value, { signal }) => void (await postJson(`${url}kv/put`, put(key, value), signal)),
+    cas: async (key, from, to, { signal }) => {
+      const isCurrent = { key: encode(key), target: "VALUE", result: "EQUAL", value: encode(JSON.stringify(from)) };
+      const { succeeded } = await txn({ compare: [isCurrent], success: [{ request_put: put(key, to) }] }, signal);
+      if (succeeded !== true) throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+    },
+    // Reads all keys at one revision, and writes only if none of them has changed since.
+    transact: async (steps, { signal }) => {
+      const keys = [...new Set(steps.map(([, key]) => key))];
+      const reads = keys.map((key) => ({ request_range: { key: encode(key), serializable } }));
+      const { responses = [] } = await txn({ success: reads }, signal).catch((error: unknown) => {
+        throw new DefiniteError("unreachable", `nothing was written: ${String(error)}`);
+      });
+      const entries = keys.map((_, i) => responses[i]?.response_range?.kvs?.[0] ?? null);
+      const values = entries.map((entry) => (entry === null ? null : valueOf(entry)));
+      const { results, writes } = applySteps(steps, new Map(keys.map((key, i) => [key, values[i] ?? null])));
+      if (writes.size === 0) return results;
+      const compare = keys.map((key, i) => ({
+        key: encode(key),
+        target: "MOD",
+        result: "EQUAL",
+        mod_revision: entries[i]?.mod_revision ?? "0",
+      }));
+      const success = [...writes].map(([key, value]) => ({ request_put: put(key, value) }));
+      const { succeeded } = await txn({ compare, success }, signal);
+      if (succeeded !== true) throw new DefiniteError("conflict", "another transaction changed a key");
+      return results;
+    },
+    dump: async ({ signal, prefix }) => {
+      const all = { ...rangeOf(prefix), serializable: true };
+      return Object.fromEntries((await range(all, signal)).map((entry) => [decode(entry.key), valueOf(entry)]));
+    },
+    // As TryLock of etcd's own client: a key with a lease. The token is the revision that created it.
+    acquireLock: async (name, { owner, leaseMs, signal }) => {
+      const granted = await postJson(`${url}lease/grant`, { TTL: Math.ceil(leaseMs / 1000) }, signal);
+      const isFree = { key: encode(name), target: "CREATE", result: "EQUAL", create_revision: "0" };
+      const success = [{ request_put: { ...put(name, owner), lease: (granted as { readonly ID: string }).ID } }];
+      const { succeeded, header } = await txn({ compare: [isFree], success }, signal);
+      if (succeeded !== true) throw new DefiniteError("mismatch", "the lock is held");
+      return Number(header.revision);
+    },
+    releaseLock: async (name, { owner, signal }) => {
+      const isOwn = { ...put(name, owner), target: "VALUE", result: "EQUAL" };
+      const success = [{ request_delete_range: { key: encode(name) } }];
+      const { succeeded } = await txn({ compare: [isOwn], success }, signal);
+      if (succeeded !== true) throw new DefiniteError("mismatch", "the lease has run out");
+    },
+    watch: (prefix, options) => watch(url, prefix, options),
+  };
+}
+
+interface WatchResponse {
+  readonly header: { readonly revision: string };
+  readonly created?: boolean;
+  readonly canceled?: boolean;
+  readonly compact_revision?: string;
+  readonly events?: readonly { readonly kv: Entry }[];
+}
+
+/** The token is the revision of the last change. A response never has a part of a revision. */
+async function* watch(url: string, prefix: string, { after, signal }: WatchOptions): AsyncIterable<ChangeBatch> {
+  const request = { ...rangeOf(prefix), start_revision: after === null ? 0 : Number(after) + 1 };
+  for await (const line of splitMessages(await post(`${url}watch`, { create_request: request }, signal))) {
+    const { result } = JSON.parse(line) as { readonly result?: WatchResponse };
+    if (result?.compact_revision !== undefined)
+      throw new DefiniteError("compacted", `revisions before ${result.compact_revision} are gone`);
+    if (result === undefined || result.canceled === true) throw new Error(line);
+    const entries = (result.events ?? []).map(({ kv }) => kv);
+    const changes = entries.map((entry) => ({ key: decode(entry.key), value: valueOf(entry) }));
+    if (result.created === true) yield { changes, token: after ?? result.header.revision };
+    else if (entries.length > 0) yield { changes, token: entries.at(-1)!.mod_revision };
+  }
+}
+
+/** Before version 3.4, no newline separates the JSON objects of a stream. Keys and values have no braces, being in base64. */
+async function* splitMessages(body: IncomingMessage): AsyncIterable<string> {
+  let pending = "";
+  let depth = 0;
+  for await (const chunk of body.setEncoding("utf8") as AsyncIterable<string>) {
+    for (const part of chunk.split(/(?<=[{}])/)) {
+      pending += part;
+      if (part.endsWith("{")) depth++;
+      if (!part.endsWith("}") || --depth > 0) continue;
+      yield pending;
+      pending = "";
+    }
+  }
+}
+
+const postJson = async (url: string, body: object, signal: AbortSignal): Promise<unknown> =>
+  json(await post(url, body, signal));
+
+/** @throws DefiniteError if the node refuses the connection; after other errors the outcome is unknown */
+async function post(url: string, body: object, signal: AbortSignal): Promise<IncomingMessage> {
+  // With `fetch`, the client needs more processor time than the cluster.
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    startRequest(url, { method: "POST", signal }, resolve)
+      .on("error", (error: NodeJS.ErrnoException) =>
+        reject(error.code === "ECONNREFUSED" ? new DefiniteError("unreachable", "connection refused") : error),
+      )
+      .end(JSON.stringify(body));
+  });
+  const { statusCode, headers } = response;
+  if (statusCode === 200) return response;
+  const message = await readText(response);
+  // Before version 3.4 the gateway has another path. Errors of the gateway itself, such as for an unknown lease, are JSON.
+  if (statusCode === 404 && headers["content-type"]?.startsWith("text/plain") === true && url.includes("/v3/"))
+    return post(url.replace("/v3/", "/v3alpha/"), body, signal);
+  throw new Error(`HTTP ${statusCode} ${message.slice(0, 200)}`);
+}

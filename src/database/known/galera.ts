@@ -1,0 +1,123 @@
+/** MariaDB with Galera: every node takes writes. */
+
+import type { NodeSpec } from "../../cluster/launch.js";
+import type { Address } from "../../core/endpoint.js";
+import type { DatabaseDefinition } from "../definition.js";
+import { findProgram } from "../../cluster/installed-program.js";
+import { setting } from "../../option.js";
+import { RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
+import { FLUSH_LOG, formatServerOptions, MYSQL_DIALECT, openMysqlSession, queryOnce } from "./mysql-session.js";
+import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";
+
+/** The node that creates the cluster. All other starts join it. */
+const FOUNDER = "n1";
+/** Replication, incremental state transfer and full state transfer. */
+const GALERA_PORTS = [4567, 4568, 4444];
+const LIBRARIES = ["/usr/lib/galera/libgalera_smm.so", "/usr/lib64/galera-4/libgalera_smm.so"];
+
+/** What the documentation promises: Galera certifies transactions, and each node has the isolation levels of InnoDB. */
+const PROMISED_ISOLATION: { readonly [isolation: string]: string } = {
+  "repeatable-read": "snapshot-isolation",
+  "read-committed": "read-committed",
+  // Only on a single node.
+  serializable: "snapshot-isolation",
+};
+
+const SERVER_SETTINGS = {
+  innodb_snapshot_isolation: setting("1: InnoDB detects lost updates", ["0", "1"]),
+  wsrep_sync_wait: setting("1, 15: reads wait until the node has all earlier writes", ["0", "1", "15"]),
+  innodb_flush_log_at_trx_commit: FLUSH_LOG,
+} as const;
+
+/** galera as kvtest starts it. Call it with its settings. */
+export const galera = defineKnownDatabase("galera", {
+  settings: {
+    isolation: setting("isolation level of transactions (also --isolation)", [
+      "repeatable-read",
+      "read-committed",
+      "serializable",
+    ]),
+    ...SERVER_SETTINGS,
+  },
+  results: [
+    { flags: "--workload list-append --set innodb_snapshot_isolation=1 --nemesis partition", found: null },
+    { flags: "--set wsrep_sync_wait=15 --nemesis partition", found: null },
+    { flags: "--workload list-append", found: "lost updates, which InnoDB permits at repeatable read" },
+    {
+      flags: "--workload list-append --isolation serializable --expect serializable",
+      found: "write skew: nodes are serializable only one by one",
+    },
+    { flags: "--expect linearizable", found: "stale reads" },
+    { flags: "--workload bank", found: "wrong totals" },
+  ],
+  define: ({ isolation = "", ...server }): DatabaseDefinition => ({
+    name: "galera",
+    programs: [
+      { command: "mariadbd", package: "mariadb" },
+      { command: "mariadb-install-db", package: "mariadb" },
+      { command: "galera_new_cluster", package: "galera" },
+      { command: "rsync", package: "rsync" },
+    ],
+    packages: ["mysql2"],
+    version: ["mariadbd", "--version"],
+    network: "namespaces",
+    closed: { ports: GALERA_PORTS },
+    start: (node) => runScript(node.dataDir, startScript(node, server)),
+    ready: async (at) => (await readStatus(at, "wsrep_local_state_comment")) === "Synced",
+    readyWithinMs: 90_000,
+    formed: async (nodes) => {
+      const sizes = await Promise.all(nodes.map((node) => readStatus(node, "wsrep_cluster_size")));
+      return sizes.every((size) => size === String(nodes.length));
+    },
+    cleanUp: async (node, prefix) => removeRows(await openMysqlSession(node), prefix),
+    prepare: async ([node]) => void (await queryOnce(node!, CREATE_TABLE)),
+    promises: {
+      // A node may not have applied the writes of the others yet.
+      registers: server["wsrep_sync_wait"] === "15" ? "linearizable" : null,
+      transactions: PROMISED_ISOLATION[isolation] ?? null,
+      underFaults: server["innodb_flush_log_at_trx_commit"] === "1",
+    },
+    client: (at) => createSqlClient(() => openMysqlSession(at, isolation), MYSQL_DIALECT),
+    run: RUN_DEFAULTS,
+    // After all nodes were down, an operator must choose the one that starts first.
+    campaign: { failoverMs: 6000, withoutFaults: ["kill-all"] },
+  }),
+});
+
+function startScript({ name, host, port, peers }: NodeSpec, server: { readonly [name: string]: string }): string {
+  const options = {
+    datadir: "$PWD/mysql",
+    // Relative to the data directory, because paths of sockets are limited to 107 bytes.
+    socket: "../socket",
+    bind_address: host,
+    port,
+    skip_grant_tables: 1,
+    binlog_format: "row",
+    innodb_autoinc_lock_mode: 2,
+    innodb_buffer_pool_size: "32M",
+    innodb_log_file_size: "16M",
+    wsrep_on: 1,
+    wsrep_provider: "$library",
+    wsrep_node_name: name,
+    wsrep_node_address: host,
+    wsrep_sst_method: "rsync",
+    wsrep_provider_options: "gcache.size=32M",
+    ...server,
+  };
+  const install = findProgram("mariadb-install-db") ?? "mariadb-install-db";
+  const members = [host, ...peers.map((peer) => peer.host)].join(",");
+  return [
+    `for library in ${LIBRARIES.join(" ")}; do [ -e $library ] && break; done`,
+    `members=${members}`,
+    ...(name === FOUNDER
+      ? [
+          `[ -e mysql/grastate.dat ] || { ${install} --no-defaults --datadir="$PWD/mysql" --auth-root-authentication-method=normal; members=; }`,
+        ]
+      : ["mkdir -p mysql"]),
+    `exec mariadbd --no-defaults --wsrep_cluster_address="gcomm://$members" ${formatServerOptions(options)}`,
+  ].join("\n");
+}
+
+/** A value of `show status`. @throws if the node does not answer */
+const readStatus = async (at: Address, name: string): Promise<string> =>
+  String((await queryOnce(at, `show global status like '${name}'`))[0]?.["Value"]);

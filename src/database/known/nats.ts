@@ -1,0 +1,258 @@
+/** NATS JetStream, as a key-value store and as a log. Through the package `nats`. */
+
+import { randomUUID } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { KV, NatsConnection, NatsError } from "nats";
+import { errorMessage } from "../../../checker/base/text.js";
+import type { Json } from "../../../checker/history/event.js";
+import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
+import { type DatabaseClient, DefiniteError, type LogEntry, type NamedAddress } from "../definition.js";
+import { setting } from "../../option.js";
+import { RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
+import { ReusedConnection } from "./reused-connection.js";
+
+const ROUTE_PORT = 6222;
+const BUCKET = "kvtest";
+const STREAM = `KV_${BUCKET}`;
+const REQUEST_TIMEOUT_MS = 2_000;
+
+/** nats as kvtest starts it. Call it with its settings. */
+export const nats = defineKnownDatabase("nats", {
+  settings: {
+    reads: setting("sync: after a write to another key; leader: also one that is cut off; direct: any replica", [
+      "sync",
+      "leader",
+      "direct",
+    ]),
+  },
+  results: [
+    { flags: "--set workload.cas=off --nemesis partition,kill", found: null },
+    {
+      flags: '--set workload.cas=off --faults "at 4s damage all lose-unsynced"',
+      found: "acknowledged writes are lost if all nodes lose power",
+    },
+    { flags: "", found: "lost updates by concurrent compare-and-set, before version 2.9.21" },
+    {
+      flags: "--set workload.cas=off --set reads=direct --expect linearizable --nemesis partition",
+      found: "stale reads",
+    },
+    {
+      flags:
+        '--set workload.cas=off --set reads=leader --expect linearizable --faults "at 1s isolate leader for 15s" --time-limit 18',
+      found: "stale reads from a leader that is cut off",
+    },
+    { flags: "--workload log --nemesis partition,kill", found: null },
+    {
+      flags: '--workload log --faults "at 4s damage all lose-unsynced"',
+      found: "acknowledged messages are lost if all nodes lose power",
+    },
+  ],
+  define: ({ reads = "" }) => ({
+    name: "nats",
+    programs: [{ command: "nats-server", package: "nats-server" }],
+    packages: ["nats"],
+    version: ["nats-server", "--version"],
+    // Servers announce one address of each node to each other and to clients.
+    network: "namespaces",
+    closed: { ports: [ROUTE_PORT] },
+    start: startServer,
+    formed: (nodes) => isReplicated(nodes, reads === "direct"),
+    readyWithinMs: 60_000,
+    leader: async (nodes) =>
+      nodes.length === 1 ? nodes[0]!.name : ((await withConnection(nodes, readStreamState)).leader ?? null),
+    cleanUp: (node, prefix) => withConnection([node], (connection) => removeKeys(connection, prefix)),
+    // Only writes are documented as linearizable.
+    promises: reads === "sync" ? {} : { registers: null },
+    client: (at) => createClient(at, reads),
+    run: RUN_DEFAULTS,
+    // It syncs only every two minutes, so it does not promise to survive a power failure.
+    campaign: { failoverMs: 5000, nodes: [3, 1, 3] },
+  }),
+});
+
+function startServer({ name, host, port, dataDir, peers }: NodeSpec): LaunchCommand {
+  const config = {
+    server_name: name,
+    listen: `${host}:${port}`,
+    jetstream: { store_dir: join(dataDir, "jetstream") },
+    ...(peers.length > 0 && {
+      cluster: {
+        name: "kvtest",
+        listen: `${host}:${ROUTE_PORT}`,
+        routes: peers.map((peer) => `nats://${peer.host}:${ROUTE_PORT}`),
+      },
+    }),
+  };
+  const file = join(dataDir, "server.conf");
+  // The configuration format includes JSON.
+  writeFileSync(file, JSON.stringify(config, null, 2));
+  return { command: "nats-server", args: ["-c", file], cwd: dataDir };
+}
+
+interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** @throws DefiniteError("unreachable") */
+async function openConnection({ host, port }: Address): Promise<NatsConnection> {
+  // An optional package, loaded only when NATS is tested.
+  const { connect } = await import("nats");
+  const options = {
+    servers: `${host}:${port}`,
+    timeout: REQUEST_TIMEOUT_MS,
+    reconnect: false,
+    ignoreClusterUpdates: true,
+  };
+  try {
+    return await connect(options);
+  } catch (error) {
+    throw new DefiniteError("unreachable", errorMessage(error));
+  }
+}
+
+/** Asks the first node that answers. */
+async function withConnection<T>(
+  nodes: readonly NamedAddress[],
+  ask: (connection: NatsConnection) => Promise<T>,
+): Promise<T> {
+  return Promise.any(
+    nodes.map(async (node) => {
+      const connection = await openConnection(node);
+      try {
+        return await ask(connection);
+      } finally {
+        await connection.close();
+      }
+    }),
+  );
+}
+
+interface StreamState {
+  readonly leader?: string;
+  readonly replicas?: readonly { readonly current: boolean }[];
+}
+
+async function readStreamState(connection: NatsConnection): Promise<StreamState> {
+  const manager = await connection.jetstreamManager({ timeout: REQUEST_TIMEOUT_MS });
+  return (await manager.streams.info(STREAM)).cluster ?? {};
+}
+
+/** Creates the bucket, which is possible once the servers have elected a leader, and waits for its replicas. */
+async function isReplicated(nodes: readonly NamedAddress[], direct: boolean): Promise<boolean> {
+  const { leader, replicas = [] } = await withConnection(nodes, async (connection) => {
+    const options = { replicas: nodes.length, history: 1, allow_direct: direct };
+    await connection.jetstream({ timeout: REQUEST_TIMEOUT_MS }).views.kv(BUCKET, options);
+    return readStreamState(connection);
+  });
+  if (nodes.length === 1) return true;
+  return leader !== undefined && replicas.length === nodes.length - 1 && replicas.every(({ current }) => current);
+}
+
+/** Deletes the bucket too, unless it has keys of another run. */
+async function removeKeys(connection: NatsConnection, prefix: string): Promise<void> {
+  const { streams } = await connection.jetstreamManager({ timeout: REQUEST_TIMEOUT_MS });
+  const { subjects = {} } = (await streams.info(STREAM, { subjects_filter: ">" })).state;
+  const own = Object.keys(subjects).filter((subject) => subject.startsWith(`$KV.${BUCKET}.${prefix}`));
+  if (own.length === Object.keys(subjects).length) await streams.delete(STREAM);
+  else for (const filter of own) await streams.purge(STREAM, { filter });
+}
+
+const WRONG_REVISION = 10_071;
+const NO_MESSAGE = 10_037;
+const MESSAGES_PER_READ = 8;
+
+interface MessageReply {
+  readonly message?: { readonly seq: number; readonly data: string };
+  readonly error?: { readonly err_code: number; readonly description: string };
+}
+
+class BucketConnection {
+  readonly #connection: NatsConnection;
+  readonly bucket: KV;
+
+  private constructor(connection: NatsConnection, bucket: KV) {
+    this.#connection = connection;
+    this.bucket = bucket;
+  }
+
+  static async open(at: Address, direct: boolean): Promise<BucketConnection> {
+    const connection = await openConnection(at);
+    try {
+      const jetstream = connection.jetstream({ timeout: REQUEST_TIMEOUT_MS });
+      return new BucketConnection(
+        connection,
+        await jetstream.views.kv(BUCKET, { bindOnly: true, allow_direct: direct }),
+      );
+    } catch (error) {
+      await connection.close();
+      throw new DefiniteError("unreachable", errorMessage(error));
+    }
+  }
+
+  /** Logs share the stream of the bucket, and so its leader. It keeps one message per subject, so each gets its own. */
+  async append(log: string, message: Json): Promise<number> {
+    const jetstream = this.#connection.jetstream({ timeout: REQUEST_TIMEOUT_MS });
+    return (await jetstream.publish(`$KV.${BUCKET}.${log}.${randomUUID()}`, JSON.stringify(message))).seq;
+  }
+
+  /** The first message of the log from this sequence number on, as the leader has it. */
+  async readNext(log: string, from: number): Promise<LogEntry | null> {
+    const request = JSON.stringify({ seq: Math.max(from, 1), next_by_subj: `$KV.${BUCKET}.${log}.*` });
+    const options = { timeout: REQUEST_TIMEOUT_MS };
+    const reply = await this.#connection.request(`$JS.API.STREAM.MSG.GET.${STREAM}`, request, options);
+    const { message, error } = reply.json<MessageReply>();
+    if (error?.err_code === NO_MESSAGE) return null;
+    if (message === undefined) throw new Error(error?.description);
+    // Written by this client.
+    return [message.seq, JSON.parse(Buffer.from(message.data, "base64").toString()) as Json];
+  }
+
+  get usable(): boolean {
+    return !this.#connection.isClosed();
+  }
+
+  close(): void {
+    void this.#connection.close();
+  }
+}
+
+function createClient(at: Address, reads: string): DatabaseClient {
+  const connection = new ReusedConnection(() => BucketConnection.open(at, reads === "direct"));
+  const read = async (key: string): Promise<{ readonly value: Json; readonly revision: number }> => {
+    const { bucket } = await connection.get();
+    // A leader that is cut off answers reads for up to 20 s, but cannot acknowledge a write.
+    if (reads === "sync") await bucket.put(`${key}-sync`, "null");
+    const entry = await bucket.get(key);
+    // Written by this client.
+    return entry === null ? { value: null, revision: 0 } : { value: entry.json<Json>(), revision: entry.revision };
+  };
+  return {
+    read: async (key) => (await read(key)).value,
+    write: async (key, value) => void (await (await connection.get()).bucket.put(key, JSON.stringify(value))),
+    cas: async (key, from, to) => {
+      const { value, revision } = await read(key);
+      if (value !== from) throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+      try {
+        await (await connection.get()).bucket.update(key, JSON.stringify(to), revision);
+      } catch (error) {
+        if ((error as NatsError).api_error?.err_code !== WRONG_REVISION) throw error;
+        throw new DefiniteError("conflict", "another client changed the key");
+      }
+    },
+    appendToLog: async (log, message) => (await connection.get()).append(log, message),
+    readLog: async (log, from) => {
+      const session = await connection.get();
+      const entries: LogEntry[] = [];
+      for (let next = from; entries.length < MESSAGES_PER_READ; ) {
+        const entry = await session.readNext(log, next);
+        if (entry === null) break;
+        entries.push(entry);
+        next = entry[0] + 1;
+      }
+      return entries;
+    },
+    close: () => connection.close(),
+  };
+}

@@ -1,0 +1,145 @@
+/** PostgreSQL with Patroni: each node runs a member of etcd, Patroni, and the server that Patroni manages. */
+
+import { realpathSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
+import type { DatabaseDefinition, NamedAddress } from "../definition.js";
+import { findProgram } from "../../cluster/installed-program.js";
+import { setting } from "../../option.js";
+import { RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
+import { LOGIN, openPostgresSession, POSTGRES_DIALECT } from "./postgres-session.js";
+import { ISOLATION, NEWER_OPTIONS, promisesOf, vacuum, SERVER_OPTIONS } from "./postgres.js";
+import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";
+
+const API_PORT = 8008;
+const [ETCD_PORT, ETCD_PEER_PORT] = [2379, 2380];
+const REQUEST_TIMEOUT_MS = 1_000;
+/** A failover begins after `ttl` (20 s). */
+const LONG_PARTITION = '--workload list-append --faults "at 3s isolate leader for 27s" --time-limit 35';
+
+/** patroni as kvtest starts it. Call it with its settings. */
+export const patroni = defineKnownDatabase("patroni", {
+  settings: {
+    isolation: ISOLATION,
+    synchronous_mode: setting("true: commits wait for a replica, which then may become primary", ["false", "true"]),
+  },
+  results: [
+    { flags: `--set synchronous_mode=true ${LONG_PARTITION}`, found: null },
+    { flags: `--expect serializable ${LONG_PARTITION}`, found: "committed transactions are lost at a failover" },
+  ],
+  define: ({ isolation = "", ...settings }): DatabaseDefinition => ({
+    name: "patroni",
+    programs: [
+      { command: "patroni", package: "patroni" },
+      { command: "postgres", package: "postgresql" },
+      { command: "etcd", package: "etcd" },
+    ],
+    packages: ["pg"],
+    version: ["patroni", "--version"],
+    network: "namespaces",
+    closed: { ports: [API_PORT, ETCD_PORT, ETCD_PEER_PORT] },
+    start: (node) => startNode(node, settings),
+    ready: (at) => isHealthy(at, "readiness"),
+    readyWithinMs: 90_000,
+    leader: findPrimary,
+    formed: async (nodes) =>
+      (await findPrimary(nodes)) !== null &&
+      (await Promise.all(nodes.map((node) => isHealthy(node, "readiness")))).every(Boolean),
+    cleanUp: async (node, prefix) => removeRows(await openPostgresSession(node), prefix),
+    prepare: createTable,
+    maintain: (node) => vacuum(node, openPostgresSession),
+    // Without synchronous_mode a failover may lose the latest commits.
+    clientNodes: "leader",
+    promises: { ...promisesOf({ isolation }), underFaults: settings["synchronous_mode"] === "true" },
+    client: ({ host, port }) =>
+      createSqlClient(
+        () => openPostgresSession({ host, port, isolation, onlyPrimary: true }),
+        POSTGRES_DIALECT,
+        () => openPostgresSession({ host, port }),
+      ),
+    run: RUN_DEFAULTS,
+    campaign: { failoverMs: 20_000, set: { synchronous_mode: [true, true, true, false] } },
+  }),
+});
+
+function startNode(node: NodeSpec, settings: { readonly [name: string]: string }): LaunchCommand {
+  const { name, host, port, dataDir, peers } = node;
+  const nodes = [{ name, host }, ...peers];
+  const etcd = {
+    name,
+    "data-dir": "etcd",
+    "listen-client-urls": `http://${host}:${ETCD_PORT}`,
+    "advertise-client-urls": `http://${host}:${ETCD_PORT}`,
+    "listen-peer-urls": `http://${host}:${ETCD_PEER_PORT}`,
+    "initial-advertise-peer-urls": `http://${host}:${ETCD_PEER_PORT}`,
+    "initial-cluster": nodes.map((member) => `${member.name}=http://${member.host}:${ETCD_PEER_PORT}`).join(","),
+  };
+  const user = { username: LOGIN };
+  const config = {
+    scope: "kvtest",
+    name,
+    restapi: { listen: `${host}:${API_PORT}`, connect_address: `${host}:${API_PORT}` },
+    etcd3: { hosts: nodes.map((member) => `${member.host}:${ETCD_PORT}`) },
+    bootstrap: {
+      dcs: {
+        ttl: 20,
+        loop_wait: 1,
+        retry_timeout: 3,
+        synchronous_mode: settings["synchronous_mode"] === "true",
+      },
+      initdb: [{ auth: "trust" }, "no-sync"],
+    },
+    postgresql: {
+      listen: `${host}:${port}`,
+      connect_address: `${host}:${port}`,
+      data_dir: join(dataDir, "pg"),
+      // Otherwise it requires a home directory.
+      pgpass: join(dataDir, "pgpass"),
+      use_pg_rewind: true,
+      authentication: { superuser: user, replication: user },
+      pg_hba: ["host all all all trust", "host replication all all trust"],
+      // Patroni leaves out those that the server does not know.
+      parameters: { ...SERVER_OPTIONS, ...NEWER_OPTIONS },
+    },
+  };
+  // JSON is YAML.
+  writeFileSync(join(dataDir, "patroni.yml"), JSON.stringify(config, null, 2));
+  const options = Object.entries(etcd).map(([option, value]) => `--${option} ${value}`);
+  const script = [
+    // The process that it names may be another one by now.
+    "rm -f pg/postmaster.pid",
+    `etcd ${options.join(" ")} >etcd.log 2>&1 &`,
+    // There may be links to some of the programs of PostgreSQL in other directories.
+    `PATH="${dirname(realpathSync(findProgram("postgres") ?? ""))}:$PATH" patroni patroni.yml || status=$?`,
+    // Without Patroni the node is down.
+    "kill $!",
+    "exit ${status:-0}",
+  ].join("\n");
+  return runScript(dataDir, script);
+}
+
+async function isHealthy({ host }: { readonly host: string }, path: string): Promise<boolean> {
+  try {
+    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
+    return (await fetch(`http://${host}:${API_PORT}/${path}`, { signal })).ok;
+  } catch {
+    return false;
+  }
+}
+
+async function findPrimary(nodes: readonly NamedAddress[]): Promise<string | null> {
+  const arePrimary = await Promise.all(nodes.map((node) => isHealthy(node, "primary")));
+  return nodes.find((_, i) => arePrimary[i])?.name ?? null;
+}
+
+async function createTable(nodes: readonly NamedAddress[]): Promise<void> {
+  const name = await findPrimary(nodes);
+  const primary = nodes.find((node) => node.name === name);
+  if (primary === undefined) throw new Error("the cluster has no primary");
+  const session = await openPostgresSession({ ...primary, onlyPrimary: true });
+  try {
+    await session.query(CREATE_TABLE);
+  } finally {
+    session.close();
+  }
+}

@@ -1,0 +1,221 @@
+/** RabbitMQ, tested with one queue. Through the package `amqplib`. */
+
+import { chmodSync, existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { ChannelModel, ConfirmChannel } from "amqplib";
+import { errorMessage } from "../../../checker/base/text.js";
+import type { Json } from "../../../checker/history/event.js";
+import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
+import { OWN_PREFIX } from "../../core/client.js";
+import { type DatabaseClient, DefiniteError, type NamedAddress } from "../definition.js";
+import { findProgram } from "../../cluster/installed-program.js";
+import { setting } from "../../option.js";
+import { defineKnownDatabase } from "./built-in.js";
+import { ReusedConnection } from "./reused-connection.js";
+
+const API_PORT = 15_672;
+/** The port mapper, and the connections between nodes. */
+const ERLANG_PORTS = [4369, 25_672];
+const POLICY = `policies/%2f/${OWN_PREFIX}-mirrored`;
+const REQUEST_TIMEOUT_MS = 1_500;
+const CONNECT_TIMEOUT_MS = 1_000;
+/** Contains the version. `rabbitmqctl version` would leave a daemon behind. */
+const PRINT_DIRECTORY = 'ls /usr/lib/rabbitmq/lib 2>/dev/null || realpath "$(command -v rabbitmq-server)"';
+
+/** rabbitmq as kvtest starts it. Call it with its settings. */
+export const rabbitmq = defineKnownDatabase("rabbitmq", {
+  settings: {
+    queue: setting("classic: mirrored on all nodes, without consensus (until version 3)", ["quorum", "classic"]),
+    partitions: setting("what nodes do after a partition (cluster_partition_handling)", ["autoheal", "pause_minority"]),
+  },
+  results: [
+    { flags: "--nemesis partition --target leader", found: null },
+    { flags: "--nemesis kill --target leader", found: null },
+    {
+      flags: '--set queue=classic --expect total-queue --faults "at 3s isolate leader for 14s" --time-limit 25',
+      found: "acknowledged messages are lost",
+    },
+  ],
+  define: ({ queue = "", partitions = "" }) => ({
+    name: "rabbitmq",
+    programs: [{ command: "rabbitmq-server", package: "rabbitmq-server" }],
+    packages: ["amqplib"],
+    version: ["sh", "-c", PRINT_DIRECTORY],
+    network: "namespaces",
+    closed: { ports: [API_PORT, ...ERLANG_PORTS] },
+    start: (node) => startServer(node, partitions),
+    ready: async ({ host }) => (await listRunningNodes(host)).length > 0,
+    readyWithinMs: 120_000,
+    formed: async (nodes) =>
+      (await Promise.all(nodes.map(({ host }) => listRunningNodes(host)))).every(
+        ({ length }) => length === nodes.length,
+      ),
+    prepare: async ([node]) => {
+      if (node === undefined || queue !== "classic") return;
+      const definition = { "ha-mode": "all", "ha-sync-mode": "automatic" };
+      await callApi(node.host, POLICY, "PUT", { pattern: `^${OWN_PREFIX}`, "apply-to": "queues", definition });
+    },
+    cleanUp: async ({ host }, prefix) => {
+      const queues = await listOwnQueues(host);
+      const own = queues.filter(({ name }) => name.startsWith(prefix));
+      for (const { name } of own) await callApi(host, `queues/%2f/${name}`, "DELETE");
+      if (queue === "classic" && own.length === queues.length) await callApi(host, POLICY, "DELETE");
+    },
+    leader: findQueueLeader,
+    workloads: ["total-queue"],
+    promises: { underFaults: queue === "quorum" },
+    client: (at) => createClient(at, queue),
+    run: { workload: "total-queue", rate: 200, timeout: "3s", timeLimit: "20s" },
+    campaign: { failoverMs: 6000, withFaults: ["power-failure"] },
+  }),
+});
+
+function startServer({ host, port, dataDir, peers }: NodeSpec, partitions: string): LaunchCommand {
+  const file = (name: string): string => join(dataDir, name);
+  const hosts = [host, ...peers.map((peer) => peer.host)].toSorted();
+  const config = [
+    `listeners.tcp.1 = ${host}:${port}`,
+    "loopback_users = none",
+    "cluster_formation.peer_discovery_backend = classic_config",
+    ...hosts.map((one, i) => `cluster_formation.classic_config.nodes.${i + 1} = rabbit@${one}`),
+    `cluster_partition_handling = ${partitions}`,
+    "vm_memory_high_watermark.absolute = 400MB",
+    "disk_free_limit.absolute = 50MB",
+    "log.console = true",
+  ];
+  writeFileSync(file("rabbitmq.conf"), `${config.join("\n")}\n`);
+  writeFileSync(file("plugins"), "[rabbitmq_management].\n");
+  if (!existsSync(file(".erlang.cookie"))) writeFileSync(file(".erlang.cookie"), "kvtest");
+  chmodSync(file(".erlang.cookie"), 0o600);
+  return {
+    command: findServer(),
+    cwd: dataDir,
+    env: {
+      HOME: dataDir,
+      RABBITMQ_NODENAME: `rabbit@${host}`,
+      RABBITMQ_USE_LONGNAME: "true",
+      RABBITMQ_CONFIG_FILE: file("rabbitmq.conf"),
+      RABBITMQ_ENABLED_PLUGINS_FILE: file("plugins"),
+      RABBITMQ_MNESIA_BASE: dataDir,
+      RABBITMQ_LOG_BASE: dataDir,
+      // By default nodes notice a partition only after a minute.
+      RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: "+S 1:1 +sbwt none -kernel net_ticktime 5",
+    },
+  };
+}
+
+/** Debian's script in /usr/sbin changes the user and loses the environment. */
+function findServer(): string {
+  const [found, real] = [findProgram("rabbitmq-server"), "/usr/lib/rabbitmq/bin/rabbitmq-server"];
+  return found === null || (found === "/usr/sbin/rabbitmq-server" && existsSync(real)) ? real : found;
+}
+
+/** @throws unless the request succeeds */
+async function callApi(host: string, path: string, method = "GET", body?: object): Promise<Response> {
+  const response = await fetch(`http://${host}:${API_PORT}/api/${path}`, {
+    headers: { authorization: `Basic ${btoa("guest:guest")}` },
+    signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
+    method,
+    ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+  });
+  if (!response.ok) throw new Error(`${path}: HTTP ${response.status}`);
+  return response;
+}
+
+async function listRunningNodes(host: string): Promise<readonly unknown[]> {
+  const nodes = (await (await callApi(host, "nodes")).json()) as readonly { readonly running: boolean }[];
+  return nodes.filter(({ running }) => running);
+}
+
+interface Queue {
+  readonly name: string;
+  readonly leader?: string;
+  /** Instead of the leader of a classic queue. */
+  readonly node?: string;
+}
+
+/** The queues of all runs, the latest first. */
+async function listOwnQueues(host: string): Promise<readonly Queue[]> {
+  const query = `page=1&page_size=500&use_regex=true&name=%5E${OWN_PREFIX}&sort=name&sort_reverse=true`;
+  return ((await (await callApi(host, `queues/%2f?${query}`)).json()) as { readonly items: readonly Queue[] }).items;
+}
+
+/** The node that leads the queue of this run. */
+async function findQueueLeader(nodes: readonly NamedAddress[]): Promise<string | null> {
+  const ask = async ({ host }: NamedAddress): Promise<string | null> => {
+    const [queue] = await listOwnQueues(host);
+    const leader = queue?.leader ?? queue?.node;
+    return nodes.find((node) => leader === `rabbit@${node.host}`)?.name ?? null;
+  };
+  return Promise.any(nodes.map(ask)).catch(() => null);
+}
+
+class QueueConnection {
+  readonly #model: ChannelModel;
+  readonly channel: ConfirmChannel;
+  usable = true;
+
+  private constructor(model: ChannelModel, channel: ConfirmChannel) {
+    this.#model = model;
+    this.channel = channel;
+    for (const emitter of [model, channel])
+      for (const event of ["error", "close"]) emitter.on(event, () => void (this.usable = false));
+  }
+
+  /** @throws DefiniteError("unreachable") */
+  static async open({ host, port }: { readonly host: string; readonly port: number }): Promise<QueueConnection> {
+    // An optional package, loaded only when RabbitMQ is tested.
+    const { connect } = await import("amqplib");
+    try {
+      const model = await connect({ hostname: host, port, heartbeat: 2 }, { timeout: CONNECT_TIMEOUT_MS });
+      // Until the channel is open, an error of the connection rejects the promise.
+      model.on("error", () => undefined);
+      return new QueueConnection(model, await model.createConfirmChannel());
+    } catch (error) {
+      throw new DefiniteError("unreachable", errorMessage(error));
+    }
+  }
+
+  close(): void {
+    this.usable = false;
+    void this.#model.close().catch(() => undefined);
+  }
+}
+
+/** Enqueues by the step `append`, and dequeues by the step `pop`. */
+function createClient(at: { readonly host: string; readonly port: number }, type: string): DatabaseClient {
+  const connection = new ReusedConnection(() => QueueConnection.open(at));
+  let declared: ConfirmChannel | null = null;
+  const openQueue = async (name: string): Promise<ConfirmChannel> => {
+    const { channel } = await connection.get();
+    if (declared === channel) return channel;
+    try {
+      await channel.assertQueue(name, { durable: true, arguments: { "x-queue-type": type } });
+    } catch (error) {
+      throw new DefiniteError("unreachable", errorMessage(error));
+    }
+    declared = channel;
+    return channel;
+  };
+  return {
+    transact: async ([step, ...others]) => {
+      if (step === undefined || others.length > 0 || (step[0] !== "append" && step[0] !== "pop"))
+        throw new DefiniteError("unsupported", "a queue has no transactions");
+      const [f, queue] = step;
+      const channel = await openQueue(queue);
+      if (f === "pop") {
+        const message = await channel.get(queue, { noAck: true });
+        // Written by this client.
+        return [[f, queue, message === false ? null : (JSON.parse(message.content.toString()) as Json)]];
+      }
+      const content = Buffer.from(JSON.stringify(step[2]));
+      await new Promise<void>((resolve, reject) => {
+        channel.publish("", queue, content, { persistent: true }, (error: unknown) =>
+          error === null || error === undefined ? resolve() : reject(new Error(errorMessage(error))),
+        );
+      });
+      return [step];
+    },
+    close: () => connection.close(),
+  };
+}

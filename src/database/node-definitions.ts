@@ -1,0 +1,218 @@
+/** Makes the definitions of nodes final: translates the Compose file, applies settings, and finds mistakes. */
+
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import { errorMessage, invalidValue } from "../../checker/base/text.js";
+import type { NodeSpec } from "../cluster/launch.js";
+import { addSecrets } from "../core/secrets.js";
+import type { ParseResult } from "../core/test-spec.js";
+import type { DatabaseDefinition } from "./definition.js";
+import {
+  fillLaunchTemplate,
+  hasContainers,
+  listNodes,
+  mergeNodes,
+  type NodeDefinition,
+  resolveNode,
+} from "../cluster/node-definition.js";
+import { translateCompose } from "./compose/compose.js";
+
+type Variables = { readonly [name: string]: string };
+
+export interface ExpandedDefinition {
+  /** Has `nodes` instead of `compose`, and no `settings`. */
+  readonly definition: DatabaseDefinition;
+  /** The settings that were given, the declared ones, and the variables of the Compose file that are numbers. */
+  readonly settings: Variables;
+}
+
+/**
+ * A setting fills {NAME} and the ${NAME} of a Compose file. Otherwise it is an environment variable: of the nodes that have it,
+ * or of all nodes if it is declared or set by a Dockerfile.
+ *
+ * @param cwd the directory of the definition
+ */
+export function expandDefinition(
+  written: DatabaseDefinition,
+  given: Variables,
+  cwd: string,
+): ParseResult<ExpandedDefinition> {
+  const { settings: declared = {}, compose, ...rest } = written;
+  const settings = {
+    ...Object.fromEntries(Object.entries(declared).map(([name, value]) => [name, String(value)])),
+    ...given,
+  };
+  const used = new Set<string>();
+  const filled = mapTexts(rest, (text) =>
+    text.replace(/(?<![\\$])\{([\w-]+)\}/g, (whole, name: string) => {
+      if (!Object.hasOwn(settings, name) || RESERVED.includes(name)) return whole;
+      used.add(name);
+      return settings[name]!;
+    }),
+  );
+  const translated = compose === undefined ? null : addServices(filled, compose, settings, cwd);
+  if (translated?.ok === false) return translated;
+  const { definition = filled, variables = {}, imageVariables = [], notes = [] } = translated?.value ?? {};
+  const parts = [definition, ...Object.values(definition.nodes ?? {})];
+  const envs = parts.map(({ start }) => (typeof start === "object" ? start.env : undefined));
+  const headers = [definition.http?.read.headers, definition.http?.write.headers];
+  for (const texts of [settings, variables, ...envs, ...headers]) addSecrets(texts ?? {});
+  const inEnv = envs.flatMap((env) => Object.keys(env ?? {}));
+  const open = Object.entries(settings).filter(([name]) => !used.has(name) && !Object.hasOwn(variables, name));
+  const known = [...new Set([...Object.keys({ ...declared, ...variables }), ...inEnv, ...imageVariables])];
+  const expected = known.length === 0 ? "this database has no settings" : `expected one of ${known.join(", ")}`;
+  const problems = open
+    .filter(([name]) => !known.includes(name))
+    .map(([name, value]) =>
+      invalidValue("--set", `${name}=${value}`, `${expected}; a definition declares others in "settings"`),
+    );
+  if (problems.length > 0) return { ok: false, problems };
+
+  const setVariables = <T extends NodeDefinition>(part: T, isCommon: boolean): T => {
+    const { start } = part;
+    const own = typeof start === "object" ? (start.env ?? {}) : {};
+    const env = Object.fromEntries(open.filter(([name]) => (inEnv.includes(name) ? name in own : isCommon)));
+    if (Object.keys(env).length === 0) return part;
+    if (typeof start !== "function") return { ...part, start: { ...start, env: { ...own, ...env } } };
+    const launch = (node: NodeSpec) => {
+      const command = start(node);
+      return { ...command, env: { ...command.env, ...env } };
+    };
+    return { ...part, start: launch };
+  };
+  const nodes = Object.entries(definition.nodes ?? {}).map(
+    ([name, node]) => [name, locateFiles(setVariables(node, typeof node.start === "function"), cwd)] as const,
+  );
+  // Other variables may be secrets with unusual names.
+  const numbers = Object.entries(variables).filter(([, text]) => /^(?:-?[\d.]{1,9}|true|false)$/.test(text));
+  const [routers, replicas] = [listNodes(definition, "router"), listNodes(definition, "replica")];
+  const value: DatabaseDefinition = {
+    ...(routers.length > 0 && { clientNodes: routers }),
+    // In a schedule of faults the word means the current leader.
+    ...(replicas.includes("leader") && { leader: "leader" }),
+    ...setVariables(definition, true),
+    ...(notes.length > 0 && { notes }),
+    ...(nodes.length > 0 && { nodes: Object.fromEntries(nodes) }),
+  };
+  return { ok: true, value: { definition: value, settings: { ...Object.fromEntries(numbers), ...settings } } };
+}
+
+function locateFiles(node: NodeDefinition, cwd: string): NodeDefinition {
+  if (node.container === undefined) return node;
+  const { build, volumes = {} } = node.container;
+  // With "..", the path of a volume would lead out of the node's folder.
+  const located = Object.entries(volumes).map(
+    ([path, from]) => [resolve("/", path), from && resolve(cwd, from)] as const,
+  );
+  const paths = {
+    volumes: Object.fromEntries(located),
+    ...(build && { build: { ...build, context: resolve(cwd, build.context) } }),
+  };
+  return { ...node, container: { ...node.container, ...paths } };
+}
+
+/** Placeholders that kvtest fills itself. */
+export const RESERVED = "name index number host port data peers nodes key value from to".split(" ");
+
+function mapTexts<T>(data: T, change: (text: string) => string): T {
+  const map = (value: unknown): unknown => {
+    if (typeof value === "string") return change(value);
+    if (Array.isArray(value)) return value.map(map);
+    if (typeof value !== "object" || value === null) return value;
+    return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, map(inner)]));
+  };
+  // Only texts have changed.
+  return map(data) as T;
+}
+
+/** Many interpreters start at once, and nobody has chosen a limit for them. */
+const SERVICE_READY_MS = 45_000;
+
+function addServices(
+  { nodes: corrections = {}, port, ready, restart, ...definition }: DatabaseDefinition,
+  compose: NonNullable<DatabaseDefinition["compose"]>,
+  settings: Variables,
+  cwd: string,
+) {
+  const { file, programs } = typeof compose === "string" ? { file: compose, programs: undefined } : compose;
+  const refuse = (problems: readonly string[]) => ({ ok: false, problems }) as const;
+  if (!existsSync(resolve(cwd, file))) return refuse([invalidValue("compose", file, `no such file in ${cwd}`)]);
+  try {
+    const common = { ...(port && { port }), ...(ready && { ready }), ...(restart !== undefined && { restart }) };
+    const {
+      nodes: services,
+      sharesLoopback,
+      ...rest
+    } = translateCompose(resolve(cwd, file), { settings, corrections, programs });
+    const names = Object.keys(services);
+    const isService = (name: string): boolean =>
+      names.some((one) => one === name || services[one]!.hostNames?.[0] === name);
+    const unknown = Object.keys(corrections).filter((name) => !isService(name));
+    if (unknown.length > 0)
+      return refuse(unknown.map((name) => invalidValue("nodes", name, `expected one of ${names.join(", ")}`)));
+    const nodes = Object.entries(services).map(([name, node]) => {
+      const isTested = node.role === "replica" || node.role === "router";
+      const correction = corrections[name] ?? corrections[node.hostNames?.[0] ?? name];
+      return [name, mergeNodes(node, { ...(isTested && common), ...correction })] as const;
+    });
+    const withNodes: DatabaseDefinition = {
+      ...(!sharesLoopback && { network: "namespaces" }),
+      readyWithinMs: SERVICE_READY_MS,
+      ...definition,
+      nodes: Object.fromEntries(nodes),
+    };
+    return { ok: true, value: { definition: withNodes, ...rest } } as const;
+  } catch (error) {
+    return refuse(
+      errorMessage(error)
+        .split("\n")
+        .filter((line) => line.trim() !== "")
+        .map((line) => `${file}: ${line}`),
+    );
+  }
+}
+
+/** Whether the nodes cannot share the network of this machine. `names`: the nodes of the test. */
+export function needsNamespaces(definition: DatabaseDefinition, names: readonly string[]): boolean {
+  const ports = names.flatMap((name) => resolveNode(definition, name).port ?? []);
+  return hasContainers(definition) || new Set(ports).size < ports.length;
+}
+
+/** `tested`: the nodes of the test, which has no helpers. */
+export function findNodeProblems(definition: DatabaseDefinition, tested: readonly string[]): readonly string[] {
+  if (definition.attach !== undefined) return [];
+  const names = [...tested, ...listNodes(definition, "helper", "task")];
+  const problems = new Set<string>();
+  const requireNode = (field: string, name: string): void => {
+    if (!names.includes(name)) problems.add(invalidValue(field, name, `expected one of ${names.join(", ")}`));
+  };
+  if (typeof definition.leader === "string") requireNode("leader", definition.leader);
+  const ports = Object.fromEntries((definition.ports ?? []).map((name) => [name, 1]));
+  const all = names.map((name) => ({ name, host: name, port: 1, ports }));
+  const listEarlier = (name: string): readonly string[] => {
+    const { after = [], soonAfter = [] } = resolveNode(definition, name);
+    return [...after, ...soonAfter];
+  };
+  for (const [index, node] of all.entries()) {
+    const { start, container } = resolveNode(definition, node.name);
+    for (const other of listEarlier(node.name)) requireNode(`nodes.${node.name}.after`, other);
+    const earlier = new Set(listEarlier(node.name));
+    for (const other of earlier) for (const next of listEarlier(other)) earlier.add(next);
+    if (earlier.has(node.name))
+      problems.add(`nodes.${node.name}.after: it waits for itself, through ${[...earlier].join(", ")}`);
+    if (typeof start === "function") continue;
+    if (start?.command === undefined && container === undefined)
+      problems.add(`${node.name} has no start command (expected start.command, for all nodes or for this one)`);
+    if (container !== undefined && Object.keys(start?.files ?? {}).length > 0)
+      problems.add(`${node.name} has a container, which cannot see start.files (expected a volume)`);
+    const spec = { ...node, index, dataDir: "", peers: all.filter((other) => other !== node) };
+    fillLaunchTemplate(definition, start ?? {}, spec, (placeholder, known) => {
+      const general = known.filter((name) => !names.some((one) => name.startsWith(`${one}.`)));
+      const examples = [...general, ...known.filter((name) => name === `${names[0]}.host`)].map((name) => `{${name}}`);
+      problems.add(
+        `start: unknown placeholder ${placeholder} (expected ${examples.join(" ")}, a name in "settings", or \\{ for a brace)`,
+      );
+    });
+  }
+  return [...problems];
+}

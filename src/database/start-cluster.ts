@@ -1,0 +1,53 @@
+/** Starts the nodes of a definition. */
+
+import type { Address } from "../core/endpoint.js";
+import type { DatabaseDefinition } from "./definition.js";
+import { listNodes as listByRole } from "../cluster/node-definition.js";
+import { NodeStartError } from "../cluster/node.js";
+import { createExternalProgram } from "./definition-program.js";
+import { createHostProgram } from "./host-program.js";
+import { Cluster, type ClusterOptions, listHosts } from "../cluster/cluster.js";
+
+const UNKNOWN_ADDRESS: Address = { host: "127.0.0.1", port: 0 };
+
+interface ExternalClusterOptions extends ClusterOptions {
+  readonly database: DatabaseDefinition;
+  /** Working directory of the nodes, unless the database definition has one. */
+  readonly cwd: string;
+  /** Determines how files are damaged. */
+  readonly seed: number;
+  /** Damage prefers the parts of files that contain it. */
+  readonly keyPrefix?: string;
+}
+
+/** Resolves when all nodes are ready. If one fails, stops all of them and throws. */
+export function startExternalCluster(given: ExternalClusterOptions): Promise<Cluster> {
+  const options = { ...given, nodes: [...given.nodes, ...listByRole(given.database, "helper", "task")] };
+  const hosts = listHosts(options);
+  let cluster: Cluster | null = null;
+  const addresses = () =>
+    cluster?.nodes.map(({ name }) => ({ name, ...(cluster?.directAddressOf(name) ?? UNKNOWN_ADDRESS) }));
+  const { database, cwd, dir, seed, keyPrefix, faults = [] } = options;
+  const program = createExternalProgram({
+    database,
+    nodes: options.nodes,
+    cwd,
+    dir,
+    seed,
+    keyPrefix,
+    faultKinds: new Set(faults.map(({ f }) => f)),
+    addresses: () => addresses() ?? [],
+  });
+  const adapted =
+    options.hosts === undefined
+      ? program
+      : createHostProgram(program, { hosts: options.hosts, cwd, files: database.files });
+  return Cluster.start(options, hosts, adapted, (onCreated) => {
+    cluster = onCreated;
+  }).catch((error: unknown) => {
+    if (error instanceof NodeStartError && options.network === "namespaces" && database.network === undefined)
+      error.message +=
+        "\n  every node has a private network; --network links is for nodes that need that of this machine";
+    throw error;
+  });
+}

@@ -1,0 +1,255 @@
+/** The `Database` of the reference store: a cluster of processes, or its simulation. */
+
+import { toKebabCase } from "../../checker/base/text.js";
+import type { FaultKind } from "../../nemesis/fault.js";
+import type { Time } from "../../nemesis/index.js";
+import { describePlacement } from "../cluster/cluster.js";
+import { describeProcessSupport } from "../cluster/fault-support.js";
+import type { Client } from "../core/client.js";
+import type {
+  Choices,
+  ClusterClients,
+  Database,
+  Placement,
+  ConfiguredDatabase,
+  DatabaseSupport,
+} from "../core/database.js";
+import { isRemote } from "../core/datacenters.js";
+import type { Guarantees } from "../core/guarantees.js";
+import type { NetworkKind } from "../core/network.js";
+import { type DatabaseInfo, isRegister } from "../core/test-spec.js";
+import { markPresetCall, type Given, formatValue } from "../option.js";
+import { findPlantedBug } from "./server/protocol/planted-bugs.js";
+import type { ProtocolConfig } from "./server/protocol/wire.js";
+import type { TxnMapping } from "../workload/txn.js";
+import { startReferenceCluster } from "./start-cluster.js";
+import type { Dial } from "./connection.js";
+import { ElectedLeaderClient } from "./elected-leader-client.js";
+import { MATRIX_FAULTS } from "./modes/claims.js";
+import { scaleTimeout } from "./modes/mode.js";
+import { MODE_NAMES, modeOf, MODES } from "./modes/modes.js";
+import { RegisterClient } from "./register-client.js";
+import {
+  findModes,
+  type ReferenceSettings,
+  configureStore,
+  chooseTimeoutFactor,
+  type StoreConfig,
+} from "./settings.js";
+import { SimulatedCluster } from "./simulated-cluster.js";
+import { describeSimulatedSupport } from "./simulated-system.js";
+import { TxnClient } from "./txn-client.js";
+
+export const REFERENCE = "reference";
+
+/**
+ * kvtest's own replicated store. Its settings are validated with the test, because some depend on the number of nodes.
+ *
+ * @example
+ * await runTest({ database: reference({ mode: "quorum", readQuorum: 1 }), nodes: 3 });
+ */
+export const reference = (own: ReferenceSettings = {}): Database =>
+  markPresetCall<Database>(
+    {
+      name: REFERENCE,
+      listChoices: (settings) => listChoices({ ...own, ...settings }),
+      configure: (settings, placement, problems) => configure({ ...own, ...settings }, placement, problems),
+    },
+    REFERENCE,
+    own,
+  );
+
+/** What the store promises at each isolation level, where that is more than its name says. */
+const PROMISED_LEVELS: { readonly [isolation: string]: string } = {
+  serializable: "strict-serializable",
+  "snapshot-isolation": "strong-snapshot-isolation",
+};
+/** Faults that only delay messages. */
+const LOSSLESS_FAULTS = ["pause", "delay"];
+const TIMEOUT_MS = 1000;
+
+function configure(settings: Given, placement: Placement, problems: string[]): ConfiguredDatabase {
+  const store = configureStore(settings, placement, problems);
+  const { nodes, protocol, fsync, datacenters } = store;
+  const { network = "links", simulated = false } = placement;
+  problems.push(...findPlacementProblems(store, placement));
+  const mode = modeOf(protocol);
+  const isolation = "isolation" in protocol ? protocol.isolation : undefined;
+  const registers = mode.expectedModel === undefined ? "linearizable" : mode.expectedModel(protocol, nodes.length);
+  const { failoverMs = protocol.quorumTimeoutMs, withFaults = [], withoutFaults } = mode.tolerance?.(protocol) ?? {};
+  return {
+    info: describeReferenceStore(store),
+    nodes,
+    network,
+    support: describeStoreSupport(store, { network, simulated }),
+    promises: {
+      registers,
+      transactions: PROMISED_LEVELS[isolation ?? "serializable"] ?? isolation ?? null,
+      underFaults: true,
+      // A setting that weakens a mode keeps all its expectations, so that the run shows what it costs.
+      ...(mode.repairsReplicas?.(protocol) === false &&
+        registers !== "linearizable" && { convergesUnder: LOSSLESS_FAULTS }),
+    },
+    defaults: { timeout: scaleTimeout(TIMEOUT_MS, chooseTimeoutFactor(protocol.replicationDelayMs, datacenters)) },
+    campaign: { failoverMs, withFaults: fsync ? ["power-failure", ...withFaults] : withFaults, withoutFaults },
+    guarantees: (faults) => listGuarantees(store, faults),
+    findProblems: ({ workload }) =>
+      isolation !== undefined && (workload.check === null || isRegister(workload))
+        ? [`--isolation ${isolation} requires a workload with transactions; --workload ${workload.name} has none`]
+        : [],
+    restrict: (remaining) =>
+      mode.restrict === undefined
+        ? {}
+        : mode.restrict(protocol, { before: nodes.length, now: remaining.length, remaining }),
+    async start(context) {
+      const { seed, timeoutMs } = context.test;
+      const cluster = simulated
+        ? new SimulatedCluster({ ...store, seed })
+        : await startReferenceCluster({ ...describePlacement(context), ...store, seed, portBase: null });
+      return { cluster, clients: describeClients({ ...store, timeoutMs }, cluster) };
+    },
+  };
+}
+
+function findPlacementProblems({ fsync }: StoreConfig, placement: Placement): readonly string[] {
+  const { network = "links", simulated, bin, image, endpoints, nodeCommands } = placement;
+  const programs = { "--db-bin": bin, "--db-image": image, "--endpoints": endpoints, "--node-command": nodeCommands };
+  return [
+    ...Object.entries(programs).flatMap(([flag, value]) =>
+      value === undefined ? [] : `${flag} ${formatValue(value)} requires --db`,
+    ),
+    ...(simulated === true && !fsync
+      ? ["--set fsync=off cannot be combined with --simulate (a simulated disk is always synced)"]
+      : []),
+    ...(simulated === true && network !== "links"
+      ? [
+          `${network === "hosts" ? "--hosts" : `--network ${network}`} cannot be combined with --simulate (a simulated cluster has no network)`,
+        ]
+      : []),
+  ];
+}
+
+function describeStoreSupport(
+  { protocol, nodes }: StoreConfig,
+  { network, simulated }: { readonly network: NetworkKind; readonly simulated: boolean },
+): DatabaseSupport {
+  const mode = modeOf(protocol);
+  const leadership = mode.leadership(protocol);
+  const more: FaultKind[] = [
+    ...(mode.supportsMembershipChange?.(protocol, nodes.length) === true ? (["remove", "add"] as const) : []),
+    ...(mode.supportsPromotion?.(protocol) === true ? (["promote"] as const) : []),
+  ];
+  const hasLeader = leadership !== "none";
+  const obstacle = mode.findTransactionProblem?.(protocol);
+  const transactional = MODE_NAMES.filter((name) => MODES[name].findTransactionProblem !== undefined);
+  return {
+    operations: [
+      "read",
+      "write",
+      "dump",
+      ...(mode.cas === "none" ? [] : ["cas"]),
+      ...(obstacle === null ? ["transact"] : []),
+    ],
+    lacks: {
+      cas: `--mode ${protocol.mode} has no compare-and-set`,
+      transact: obstacle
+        ? `with ${obstacle.option}, ${obstacle.reason}`
+        : `expected --mode ${transactional.join(" or ")}`,
+    },
+    hasWeakCas: mode.cas === "weak",
+    faults: simulated
+      ? describeSimulatedSupport({ hasLeader, more })
+      : describeProcessSupport({ network, hardware: "reference", hasLeader, more }),
+    fixedLeader: typeof leadership === "object" ? leadership.always : undefined,
+    hub: mode.hub?.(protocol),
+    clientNodes: "all",
+    delayMs: protocol.replicationDelayMs?.[1],
+  };
+}
+
+/** Of all modes, unless a setting belongs to one. */
+function listChoices(settings: Given): readonly Choices[] {
+  const { given, bug = "", protocol } = configureStore(settings, {}, []);
+  const isConfigured = Object.keys(given).some((name) => findModes(name).length > 0);
+  const mode = given["mode"] ?? findPlantedBug(bug)?.mode ?? (isConfigured ? protocol.mode : undefined);
+  return MODE_NAMES.filter((name) => name === (mode ?? name)).flatMap((name) =>
+    MODES[name].campaign
+      // Other settings may not keep what these expect.
+      .filter((choices) => !isConfigured || !("expect" in choices))
+      .map((choices) => ({ mode: [name], ...SHARED_CHOICES, ...choices })),
+  );
+}
+
+const SHARED_CHOICES: Choices = {
+  nodes: ["3", "5", "3", "4", "3", "1", "3", "5"],
+  replicationDelay: [null, null, "0..5", "0..60"],
+  quorumTimeout: [null, "120", "120"],
+};
+
+/** `leader n1`, `a write waits for 2 of 4 followers`, `reads from any replica`. */
+export function describeProtocol(protocol: ProtocolConfig, nodes: number): readonly string[] {
+  const { replicationDelayMs: delay } = protocol;
+  const delayed = delay === null ? [] : [`replication delayed by ${delay[0]} to ${delay[1]} ms`];
+  return [...modeOf(protocol).describe(protocol, nodes), ...delayed];
+}
+
+export function describeReferenceStore({ protocol, nodes, bug, given }: StoreConfig): DatabaseInfo {
+  const mode = modeOf(protocol);
+  return {
+    name: REFERENCE,
+    title: `reference store, ${protocol.mode} mode`,
+    isBuiltIn: true,
+    version: null,
+    settings: Object.fromEntries(
+      Object.entries({ mode: protocol.mode, ...given }).map(([name, value]) => [toKebabCase(name), String(value)]),
+    ),
+    description: [...describeProtocol(protocol, nodes.length), ...(bug === undefined ? [] : [`planted bug ${bug}`])],
+    logs: "none",
+    hasOwnClient: true,
+    // Nothing is known about a store with a planted bug.
+    weakSettings: bug === undefined ? mode.listWeakSettings(protocol, nodes.length) : [],
+    readsLocally: mode.readsLocally === true,
+    onlyLeaderAnswers: modeOf(protocol).leadership(protocol) === "elected" && mode.readsAnywhere?.(protocol) !== true,
+  };
+}
+
+/** The modes promise nothing with a planted bug, or under faults that the claims matrix does not test, such as wrong clocks. */
+function listGuarantees({ protocol, nodes, bug, fsync }: StoreConfig, faults: readonly string[]): Guarantees {
+  const all = modeOf(protocol).guarantees?.(protocol, nodes.length) ?? {};
+  const isTested = faults.every((kind) => MATRIX_FAULTS.some((tested) => tested === kind));
+  return bug === undefined && fsync && isTested ? all : { meanings: all.meanings };
+}
+
+type ClientConfig = Pick<StoreConfig, "protocol" | "nodes" | "datacenters"> & { readonly timeoutMs: number };
+type Reachable = { readonly dial: Dial; readonly time: Time };
+
+export function describeClients(test: ClientConfig, cluster: Reachable): ClusterClients {
+  const { nodes, protocol } = test;
+  const replicas = ("replicas" in protocol ? protocol.replicas : null) ?? nodes.length;
+  return {
+    homes: nodes,
+    serving: "routed",
+    open: (home, mapping) => openClient(test, cluster, home, mapping),
+    state: "dump",
+    replicas: replicas < nodes.length ? replicas : null,
+  };
+}
+
+function openClient(test: ClientConfig, cluster: Reachable, home: string, mapping: TxnMapping | null): Client {
+  const { protocol, nodes, timeoutMs, datacenters } = test;
+  const mode = modeOf(protocol);
+  const leader = mode.hub?.(protocol);
+  const shared = {
+    home,
+    nodes,
+    timeoutMs,
+    // A client is in the data centre of its home node. It reaches other data centres over the links of that node.
+    dial: (node: string, dialTimeoutMs: number) =>
+      cluster.dial(node, dialTimeoutMs, isRemote(datacenters, home, node) ? home : undefined),
+    ...(mode.readsAnywhere?.(protocol) === true ? { readFrom: home } : {}),
+  };
+  if (modeOf(protocol).leadership(protocol) === "elected")
+    return new ElectedLeaderClient({ ...shared, ...mode.client, time: cluster.time, mapping });
+  if (mapping !== null && leader !== undefined) return new TxnClient({ ...shared, leader, mapping });
+  return new RegisterClient({ ...shared, ...mode.client, leader });
+}

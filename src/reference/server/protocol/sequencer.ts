@@ -1,0 +1,377 @@
+/**
+ * One node, the sequencer, assigns every write and cas a position in a total order. Every replica applies that order at
+ * its own pace. A client may ask any node. The node forwards the write to the sequencer, and replies when it has
+ * applied the write itself and `writeQuorum` replicas have it.
+ *
+ * A `linearizable` read asks the sequencer for the latest position and waits until this replica has reached it, so it
+ * sees all writes that were acknowledged before it began. An `eventual` read returns the newest value of `readQuorum`
+ * replicas without waiting. With a quorum of one that is this replica's own value, which may be old: a client that
+ * always asks the same node never reads backwards, but one that changes nodes may.
+ *
+ * The sequencer is fixed. While it is down no writes are ordered, but none are lost, because it persists each one
+ * before it sends it to others (P1).
+ */
+
+import type { Json, NodeName, Reply, Request, SequencerConfig } from "./wire.js";
+import { bugChecker } from "./planted-bugs.js";
+import { Deadlines } from "./deadlines.js";
+import { ReplicationDelay } from "./delay.js";
+import { isArray, isCount, isObject, sameJson } from "../../../../checker/base/json.js";
+import { isBootEntry, Incarnation } from "./incarnation.js";
+import type { Core, Effect, Input, Members, Now } from "./protocol.js";
+import { isOrderedWrite, type OrderedWrite, type OrderedEntry, OrderedLog } from "./ordered-log.js";
+
+type Message =
+  | { readonly kind: "order"; readonly op: number; readonly change: OrderedWrite }
+  | { readonly kind: "ordered"; readonly from: number; readonly entries: readonly OrderedEntry[] }
+  /** To the node that received the client's request. */
+  | { readonly kind: "stored"; readonly op: number }
+  /** To the sequencer: send the entries after this position. */
+  | { readonly kind: "have"; readonly applied: number }
+  | { readonly kind: "how-far"; readonly op: number }
+  | { readonly kind: "so-far"; readonly op: number; readonly position: number }
+  | { readonly kind: "fetch"; readonly op: number; readonly key: string }
+  | { readonly kind: "fetched"; readonly op: number; readonly position: number; readonly value: Json };
+
+interface PendingWrite {
+  readonly kind: "writing";
+  readonly id: number;
+  readonly change: OrderedWrite;
+  readonly storedBy: Set<NodeName>;
+  /** The reply to the client, known once this replica has applied the write. */
+  result: Reply | null;
+}
+
+/** A linearizable read. `position`: the one that this replica must reach; null: not known yet. */
+interface LinearizableRead {
+  readonly kind: "waiting";
+  readonly id: number;
+  readonly key: string;
+  position: number | null;
+}
+
+interface QuorumRead {
+  readonly kind: "asking";
+  readonly id: number;
+  readonly answeredBy: Set<NodeName>;
+  position: number;
+  value: Json;
+}
+
+const CATCH_UP = "catch-up";
+/** Interval at which a replica asks the sequencer for missing entries. */
+const CATCH_UP_MS = 200;
+/** Maximum entries per message. */
+const BATCH_MAX = 256;
+
+export class SequencerCore implements Core {
+  readonly #config: SequencerConfig;
+  readonly #members: Members;
+  readonly #hasBug: ReturnType<typeof bugChecker>;
+  readonly #delay: ReplicationDelay;
+  readonly #incarnation: Incarnation;
+  readonly #log = new OrderedLog();
+  readonly #open: Deadlines<PendingWrite | LinearizableRead | QuorumRead>;
+
+  constructor(config: SequencerConfig, members: Members) {
+    this.#config = config;
+    this.#members = members;
+    this.#incarnation = new Incarnation(members.previousStarts);
+    this.#hasBug = bugChecker(members);
+    this.#delay = new ReplicationDelay(config.replicationDelayMs, members);
+    this.#open = new Deadlines("deadline", config.quorumTimeoutMs);
+  }
+
+  step(input: Input): readonly Effect[] {
+    const effects: Effect[] = [];
+    switch (input.kind) {
+      case "start":
+        for (const entry of input.entries) {
+          if (isBootEntry(entry)) this.#incarnation.recover(entry);
+          else if (isOrdered(entry)) this.#log.append(entry);
+        }
+        this.#incarnation.start(effects);
+        if (!this.#isSequencer) effects.push({ kind: "timer", name: CATCH_UP, afterMs: CATCH_UP_MS });
+        break;
+      case "request":
+        this.#request(input, effects);
+        break;
+      case "message": {
+        const message = decode(input.message);
+        if (message !== null) this.#message(input.from, message, effects);
+        break;
+      }
+      case "timer":
+        if (input.name === this.#open.timer) this.#expire(input.nowMs, effects);
+        if (input.name === CATCH_UP) {
+          this.#requestMissing(effects);
+          if (this.#hasBug("sequencer-retry-ordered-twice")) this.#resendWrites(effects);
+          effects.push({ kind: "timer", name: CATCH_UP, afterMs: CATCH_UP_MS });
+        }
+        break;
+      case "connected":
+        if (input.peer === this.#config.sequencer) this.#requestMissing(effects);
+        break;
+    }
+    return effects;
+  }
+
+  get #isSequencer(): boolean {
+    return this.#members.self === this.#config.sequencer;
+  }
+
+  #request(input: Input & { readonly kind: "request" }, effects: Effect[]): void {
+    const { id, request } = input;
+    const answer = (reply: Reply): void => void effects.push({ kind: "reply", id, reply });
+    switch (request.op) {
+      case "read":
+        if (this.#config.consistency === "linearizable") this.#readLinearizable(id, request.key, input, effects);
+        else this.#readFromQuorum(id, request.key, input, effects);
+        break;
+      case "write":
+        this.#change(id, { f: "write", key: request.key, value: request.value }, input, effects);
+        break;
+      case "cas":
+        this.#cas(id, request, input, effects);
+        break;
+      case "txn":
+        answer({ ok: false, error: "unsupported", message: "transactions need a leader; the mode is sequencer" });
+        break;
+      case "voters":
+        answer({ ok: false, error: "unsupported", message: "sequencer mode has no voters" });
+        break;
+      case "dump":
+        answer({ ok: true, value: this.#log.dump() });
+        break;
+      case "health": {
+        const { mode, consistency } = this.#config;
+        const role = this.#isSequencer ? "sequencer" : "replica";
+        const { applied } = this.#log;
+        answer({ ok: true, value: { name: this.#members.self, mode, role, consistency, applied } });
+        break;
+      }
+    }
+  }
+
+  #cas(id: number, { key, from, to }: Request & { readonly op: "cas" }, now: Now, effects: Effect[]): void {
+    if (!this.#hasBug("sequencer-cas-on-stale-copy")) {
+      this.#change(id, { f: "cas", key, from, value: to }, now, effects);
+    } else if (sameJson(this.#log.valueOf(key), from)) this.#change(id, { f: "write", key, value: to }, now, effects);
+    else {
+      const message = `found ${JSON.stringify(this.#log.valueOf(key))}`;
+      effects.push({ kind: "reply", id, reply: { ok: false, error: "mismatch", message } });
+    }
+  }
+
+  #change(id: number, change: OrderedWrite, now: Now, effects: Effect[]): void {
+    const op = this.#incarnation.nextOp();
+    this.#open.add(op, { kind: "writing", id, change, storedBy: new Set(), result: null }, now.nowMs, effects);
+    if (this.#isSequencer) this.#order(this.#members.self, op, change, effects);
+    else effects.push({ kind: "send", to: this.#config.sequencer, message: { kind: "order", op, change } });
+  }
+
+  /** The planted bug: sends writes again that have no position yet, as far as this node knows. */
+  #resendWrites(effects: Effect[]): void {
+    for (const [op, open] of this.#open.entries()) {
+      if (open.kind !== "writing" || open.result !== null) continue;
+      effects.push({ kind: "send", to: this.#config.sequencer, message: { kind: "order", op, change: open.change } });
+    }
+  }
+
+  /** On the sequencer: assigns the next position. Ignores duplicates. */
+  #order(origin: NodeName, op: number, change: OrderedWrite, effects: Effect[]): void {
+    if (this.#log.has(origin, op) && !this.#hasBug("sequencer-retry-ordered-twice")) return;
+    const entry: OrderedEntry = { origin, op, change };
+    const from = this.#log.applied;
+    this.#apply(entry, effects);
+    const message: Message = { kind: "ordered", from, entries: [entry] };
+    for (const peer of this.#members.peers) effects.push(this.#delay.send(peer, message));
+  }
+
+  /** Persists and applies the next entry, and informs the node whose client waits for it. */
+  #apply(entry: OrderedEntry, effects: Effect[]): void {
+    const { invariants } = this.#members;
+    invariants?.assert(!this.#log.has(entry.origin, entry.op), "a write has one position");
+    invariants?.assert(
+      invariants.listPeers(SequencerCore).every((peer) => {
+        const [theirs] = peer.#log.entriesAfter(this.#log.applied, 1);
+        return theirs === undefined ? !peer.#isSequencer : theirs.origin === entry.origin && theirs.op === entry.op;
+      }),
+      "all replicas apply the sequencer's order",
+    );
+    effects.push({ kind: "persist", entry });
+    const result = this.#log.append(entry);
+    const { origin, op } = entry;
+    const { self } = this.#members;
+    if (origin !== self) {
+      effects.push({ kind: "send", to: origin, message: { kind: "stored", op } });
+    } else {
+      const write = this.#open.get(op);
+      if (write?.kind === "writing") {
+        write.result = result;
+        this.#stored(self, op, effects);
+      }
+    }
+  }
+
+  #stored(by: NodeName, op: number, effects: Effect[]): void {
+    const write = this.#open.get(op);
+    if (write?.kind !== "writing") return;
+    write.storedBy.add(by);
+    const needed = this.#hasBug("sequencer-ack-before-quorum") ? 1 : this.#config.writeQuorum;
+    if (write.result === null || write.storedBy.size < needed) return;
+    this.#open.delete(op);
+    const { invariants, self, peers } = this.#members;
+    invariants?.assert(
+      invariants.listPeers(SequencerCore).filter((peer) => !peer.#log.has(self, op)).length <=
+        peers.length + 1 - this.#config.writeQuorum,
+      "a write quorum has an acknowledged write",
+    );
+    effects.push({ kind: "reply", id: write.id, reply: write.result });
+  }
+
+  #readLinearizable(id: number, key: string, now: Now, effects: Effect[]): void {
+    if (this.#isSequencer) {
+      effects.push({ kind: "reply", id, reply: { ok: true, value: this.#log.valueOf(key) } });
+      return;
+    }
+    const op = this.#incarnation.nextOp();
+    this.#open.add(op, { kind: "waiting", id, key, position: null }, now.nowMs, effects);
+    effects.push({ kind: "send", to: this.#config.sequencer, message: { kind: "how-far", op } });
+  }
+
+  #readFromQuorum(id: number, key: string, now: Now, effects: Effect[]): void {
+    const { self, peers } = this.#members;
+    const value = this.#log.valueOf(key);
+    if (this.#config.readQuorum <= 1) {
+      effects.push({ kind: "reply", id, reply: { ok: true, value } });
+      return;
+    }
+    const op = this.#incarnation.nextOp();
+    const asking: QuorumRead = {
+      kind: "asking",
+      id,
+      answeredBy: new Set([self]),
+      position: this.#log.positionOf(key),
+      value,
+    };
+    this.#open.add(op, asking, now.nowMs, effects);
+    for (const to of peers) effects.push({ kind: "send", to, message: { kind: "fetch", op, key } });
+  }
+
+  #message(from: NodeName, message: Message, effects: Effect[]): void {
+    const tell = (answer: Message): void => void effects.push({ kind: "send", to: from, message: answer });
+    switch (message.kind) {
+      case "order":
+        if (this.#isSequencer) this.#order(from, message.op, message.change, effects);
+        break;
+      case "ordered":
+        if (from === this.#config.sequencer) this.#follow(message.from, message.entries, effects);
+        break;
+      case "stored":
+        this.#stored(from, message.op, effects);
+        break;
+      case "have": {
+        const entries = this.#log.entriesAfter(message.applied, BATCH_MAX);
+        if (entries.length > 0)
+          effects.push(this.#delay.send(from, { kind: "ordered", from: message.applied, entries }));
+        break;
+      }
+      case "how-far":
+        if (this.#isSequencer) tell({ kind: "so-far", op: message.op, position: this.#log.applied });
+        break;
+      case "so-far": {
+        const waiting = this.#open.get(message.op);
+        if (from !== this.#config.sequencer || waiting?.kind !== "waiting") break;
+        waiting.position = this.#hasBug("sequencer-read-without-waiting") ? 0 : message.position;
+        this.#answerReads(effects);
+        break;
+      }
+      case "fetch": {
+        const { op, key } = message;
+        tell({ kind: "fetched", op, position: this.#log.positionOf(key), value: this.#log.valueOf(key) });
+        break;
+      }
+      case "fetched":
+        this.#fetched(from, message, effects);
+        break;
+    }
+  }
+
+  /** Drops entries that start after a gap, and requests the missing ones. */
+  #follow(from: number, entries: readonly OrderedEntry[], effects: Effect[]): void {
+    const { applied } = this.#log;
+    if (from > applied && !this.#hasBug("sequencer-skips-gap")) {
+      this.#requestMissing(effects);
+      return;
+    }
+    for (const entry of entries.slice(Math.max(0, applied - from))) this.#apply(entry, effects);
+    this.#answerReads(effects);
+    if (entries.length === BATCH_MAX) this.#requestMissing(effects);
+  }
+
+  #requestMissing(effects: Effect[]): void {
+    const { sequencer } = this.#config;
+    if (this.#isSequencer) return;
+    effects.push({ kind: "send", to: sequencer, message: { kind: "have", applied: this.#log.applied } });
+  }
+
+  #answerReads(effects: Effect[]): void {
+    for (const [op, open] of this.#open.entries()) {
+      if (open.kind !== "waiting" || open.position === null || open.position > this.#log.applied) continue;
+      this.#open.delete(op);
+      effects.push({ kind: "reply", id: open.id, reply: { ok: true, value: this.#log.valueOf(open.key) } });
+    }
+  }
+
+  #fetched(from: NodeName, message: Message & { readonly kind: "fetched" }, effects: Effect[]): void {
+    const asking = this.#open.get(message.op);
+    if (asking?.kind !== "asking") return;
+    asking.answeredBy.add(from);
+    if (message.position > asking.position) {
+      asking.position = message.position;
+      asking.value = message.value;
+    }
+    if (asking.answeredBy.size < this.#config.readQuorum) return;
+    this.#open.delete(message.op);
+    effects.push({ kind: "reply", id: asking.id, reply: { ok: true, value: asking.value } });
+  }
+
+  #expire(nowMs: number, effects: Effect[]): void {
+    const { writeQuorum, readQuorum } = this.#config;
+    for (const open of this.#open.expire(nowMs, effects)) {
+      if (open.kind === "writing") {
+        const message = `stored at ${open.storedBy.size} of ${writeQuorum} replicas in time, as far as this one knows`;
+        effects.push({ kind: "reply", id: open.id, reply: { ok: false, error: "partial", message } });
+        continue;
+      }
+      const message =
+        open.kind === "asking"
+          ? `${open.answeredBy.size} of ${readQuorum} replicas answered in time; nothing was done`
+          : "the sequencer did not report its position in time, or this replica did not reach it; nothing was done";
+      effects.push({ kind: "reply", id: open.id, reply: { ok: false, error: "no-quorum", message } });
+    }
+  }
+}
+
+function isOrdered(json: Json): json is OrderedEntry {
+  return isObject(json) && typeof json["origin"] === "string" && isCount(json["op"]) && isOrderedWrite(json["change"]);
+}
+
+function decode(json: Json): Message | null {
+  if (!isObject(json)) return null;
+  const { kind, op, from, change, entries, applied, position, key, value } = json as {
+    readonly [field: string]: Json | undefined;
+  };
+  if (kind === "order" && isCount(op) && isOrderedWrite(change)) return { kind, op, change };
+  if (kind === "ordered" && isCount(from) && isArray(entries) && entries.every(isOrdered))
+    return { kind, from, entries };
+  if (kind === "stored" && isCount(op)) return { kind, op };
+  if (kind === "have" && isCount(applied)) return { kind, applied };
+  if (kind === "how-far" && isCount(op)) return { kind, op };
+  if (kind === "so-far" && isCount(op) && isCount(position)) return { kind, op, position };
+  if (kind === "fetch" && isCount(op) && typeof key === "string") return { kind, op, key };
+  if (kind === "fetched" && isCount(op) && isCount(position) && value !== undefined)
+    return { kind, op, position, value };
+  return null;
+}

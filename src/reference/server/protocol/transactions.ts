@@ -1,0 +1,284 @@
+/**
+ * Transactions at the leader. Each executes its micro-operations one by one, with pauses in which other transactions
+ * run, and commits in a single step of the core.
+ *
+ * The writes of a transaction are buffered until it commits. A commit applies all of them at once, an abort drops them.
+ * The isolation levels differ in what a transaction sees of others and what it locks: see `LEVELS`. The order of
+ * commits is the leader's order of writes, and the version order of every key.
+ */
+
+import type { DoneMicroOp, Isolation, Json, MicroOp, Reply } from "./wire.js";
+import { sameJson } from "../../../../checker/base/json.js";
+import { draw } from "../../../../checker/base/random.js";
+import { Locks, type LocksChanged } from "./locks.js";
+import { isReadThenWrite, isWrite, runMicroOp } from "../../../../checker/base/micro-op.js";
+import type { Effect, Members } from "./protocol.js";
+
+interface Level {
+  /** What a read sees, unless its own transaction wrote the key. */
+  readonly sees: "committed" | "committed at the start" | "uncommitted";
+  readonly locks: "reads and writes" | "writes" | "nothing";
+}
+
+/**
+ * serializable: strict two-phase locking (Eswaran, Gray, Lorie and Traiger 1976, "The Notions of Consistency and
+ * Predicate Locks in a Database System"). Nobody writes what a transaction has read or written until it ends, so the
+ * transactions are equivalent to a serial execution in the order of their commits.
+ *
+ * snapshot-isolation: first committer wins (Berenson et al. 1995, "A Critique of ANSI SQL Isolation Levels", section 4.2). A
+ * transaction is aborted if it wants to commit a key that was written since it started.
+ *
+ * read-committed and read-uncommitted: degrees 2 and 1 of Gray, Lorie, Putzolu and Traiger 1976, "Granularity of Locks
+ * and Degrees of Consistency in a Shared Data Base". Uncommitted writes cannot be overwritten. Reads take no locks, so
+ * a value may have changed by the time the same transaction writes the key.
+ */
+const LEVELS: { readonly [isolation in Isolation]: Level } = {
+  serializable: { sees: "committed", locks: "reads and writes" },
+  "snapshot-isolation": { sees: "committed at the start", locks: "nothing" },
+  "read-committed": { sees: "committed", locks: "writes" },
+  "read-uncommitted": { sees: "uncommitted", locks: "writes" },
+};
+
+const STEP_DELAY_MS = [0.2, 2] as const;
+
+interface Transaction {
+  readonly id: number;
+  readonly age: number;
+  readonly ops: readonly MicroOp[];
+  /** Keys that it writes in any of its operations. They are locked exclusively from the first access on. */
+  readonly writes: ReadonlySet<string>;
+  readonly done: DoneMicroOp[];
+  readonly written: Map<string, Json>;
+  /** The value read by the first step of an operation that reads and then writes. */
+  found: { readonly value: Json } | null;
+  /** Original values of keys that others have replaced since it started. */
+  readonly replaced: Map<string, Json>;
+  /** Only for the assertions: the committed values that it must see, from its snapshot or its first reads. */
+  readonly expected: Map<string, Json>;
+  /** When its next step is due. Undefined while it waits for a lock. */
+  dueMs: number;
+}
+
+/**
+ * The writes of a transaction. `reply` is sent to request `id` once they are as durable as the configuration requires.
+ */
+export interface TransactionCommit {
+  readonly id: number;
+  readonly writes: readonly { readonly key: string; readonly value: Json }[];
+  readonly reply: Reply;
+}
+
+/** The time of one step of the core, and the list to which it adds its effects. */
+interface Step {
+  readonly nowMs: number;
+  readonly effects: Effect[];
+}
+
+export interface TransactionsOptions {
+  readonly isolation: Isolation;
+  readonly stepDelayMs: readonly [number, number] | undefined;
+  readonly members: Members;
+  /** Whether the writes of a second leader can replace committed values, regardless of locks and snapshots. */
+  readonly hasRivalLeaders?: boolean;
+  /** Returns the committed value. */
+  readonly read: (key: string) => Json;
+  /** Commits atomically. Must call `replacing` for each key. */
+  readonly commit: (commit: TransactionCommit, nowMs: number, effects: Effect[]) => void;
+}
+
+export class Transactions {
+  readonly timer = "txn-step";
+  readonly #options: TransactionsOptions;
+  readonly #level: Level;
+  readonly #locks = new Locks<Transaction>();
+  readonly #active = new Set<Transaction>();
+  /** Transactions that wait for their next step, ordered by time. */
+  readonly #due: Transaction[] = [];
+  #armedForMs = Number.POSITIVE_INFINITY;
+  #ages = 0;
+  #draws = 0;
+
+  constructor(options: TransactionsOptions) {
+    this.#options = options;
+    this.#level = LEVELS[options.isolation];
+  }
+
+  start(id: number, ops: readonly MicroOp[], nowMs: number, effects: Effect[]): void {
+    const txn: Transaction = {
+      id,
+      age: this.#ages++,
+      ops,
+      writes: new Set(ops.filter(isWrite).map(([, key]) => key)),
+      done: [],
+      written: new Map(),
+      found: null,
+      replaced: new Map(),
+      expected: new Map(),
+      dueMs: nowMs,
+    };
+    if (this.#options.isolation === "snapshot-isolation") for (const [, key] of ops) this.#expect(txn, key);
+    this.#active.add(txn);
+    this.#step(txn, { nowMs, effects });
+    this.#arm({ nowMs, effects });
+  }
+
+  /** Must be called when the timer fires. */
+  runDueSteps(nowMs: number, effects: Effect[]): void {
+    this.#armedForMs = Number.POSITIVE_INFINITY;
+    for (;;) {
+      const [txn] = this.#due;
+      if (txn === undefined || txn.dueMs > nowMs) break;
+      this.#due.shift();
+      this.#step(txn, { nowMs, effects });
+    }
+    this.#arm({ nowMs, effects });
+  }
+
+  /** Called before a single write. It does not wait: transactions that hold the key are aborted. */
+  seize(key: string, nowMs: number, effects: Effect[]): void {
+    this.#applyLockChanges(this.#locks.seize(key), `a single write needed ${key}`, { nowMs, effects });
+    this.#arm({ nowMs, effects });
+  }
+
+  /** Aborts all transactions because this node no longer leads. */
+  abortAll(each: (id: number) => void): void {
+    for (const txn of this.#active) {
+      this.#locks.release(txn);
+      each(txn.id);
+    }
+    this.#active.clear();
+    this.#due.length = 0;
+  }
+
+  /** Must be called before the committed value of a key is replaced. */
+  beforeReplace(key: string, value: Json): void {
+    if (this.#level.sees !== "committed at the start") return;
+    for (const { replaced } of this.#active) if (!replaced.has(key)) replaced.set(key, value);
+  }
+
+  #step(txn: Transaction, step: Step): void {
+    this.#options.members.invariants?.assert(this.#active.has(txn), "a transaction takes no step after its end");
+    const op = txn.ops[txn.done.length];
+    if (op === undefined) {
+      this.#commit(txn, step);
+      return;
+    }
+    const [, key] = op;
+    // An operation that reads and then writes takes two steps at every level. Others may run in between unless locks
+    // prevent it.
+    const writes = isWrite(op) && (txn.found !== null || !isReadThenWrite(op));
+    if (!this.#lock(txn, key, writes, step)) return;
+    if (this.#options.isolation === "serializable") this.#expect(txn, key);
+    if (!writes && isWrite(op)) {
+      txn.found = { value: this.#read(txn, key) };
+      this.#schedule(txn, step);
+      return;
+    }
+    const seen = txn.found === null ? this.#read(txn, key) : txn.found.value;
+    txn.found = null;
+    this.#options.members.invariants?.assert(
+      txn.written.has(key) || !txn.expected.has(key) || sameJson(seen, txn.expected.get(key)!),
+      "a transaction sees one committed value of a key",
+    );
+    const ran = runMicroOp(op, seen);
+    if (!ran.ok) {
+      this.#end(txn, refusal("mismatch", ran.why), step);
+      return;
+    }
+    if (ran.write !== null) txn.written.set(key, ran.write.value);
+    txn.done.push(ran.done);
+    this.#schedule(txn, step);
+  }
+
+  #expect({ expected }: Transaction, key: string): void {
+    const { members, hasRivalLeaders = false, read } = this.#options;
+    if (members.invariants !== undefined && !hasRivalLeaders && !expected.has(key)) expected.set(key, read(key));
+  }
+
+  /** Returns false if the transaction must wait. It repeats this step when it has the lock. */
+  #lock(txn: Transaction, key: string, writes: boolean, step: Step): boolean {
+    const { locks } = this.#level;
+    if (locks === "nothing" || (locks === "writes" && !writes)) return true;
+    const request = this.#locks.request(txn, key, txn.writes.has(key));
+    this.#applyLockChanges(request, `an older transaction needed ${key}`, step);
+    return request.granted;
+  }
+
+  #read(txn: Transaction, key: string): Json {
+    const { sees } = this.#level;
+    const own = txn.written.get(key);
+    if (own !== undefined) return own;
+    const before = txn.replaced.get(key);
+    if (before !== undefined) return before;
+    const uncommitted = sees === "uncommitted" ? this.#locks.exclusiveHolder(key)?.written.get(key) : undefined;
+    return uncommitted === undefined ? this.#options.read(key) : uncommitted;
+  }
+
+  #commit(txn: Transaction, step: Step): void {
+    // `replaced` is only filled at snapshot level. At other levels locks prevent concurrent writes.
+    const taken = [...txn.written.keys()].find((key) => txn.replaced.has(key));
+    if (taken !== undefined) {
+      this.#end(txn, refusal("conflict", `${taken} was written since the transaction began`), step);
+      return;
+    }
+    const { members, isolation, read } = this.#options;
+    members.invariants?.assert(
+      [...txn.expected].every(
+        ([key, value]) => (isolation === "snapshot-isolation" && !txn.written.has(key)) || sameJson(read(key), value),
+      ),
+      "what a transaction writes, and if it is serializable what it read, has not changed when it commits",
+    );
+    members.invariants?.assert(
+      isolation === "snapshot-isolation" ||
+        [...txn.written.keys()].every((key) => this.#locks.exclusiveHolder(key) === txn),
+      "a transaction holds the locks of its writes until it commits",
+    );
+    const reply: Reply = { ok: true, value: txn.done };
+    if (txn.written.size === 0) this.#end(txn, reply, step);
+    else {
+      const writes = [...txn.written].map(([key, value]) => ({ key, value }));
+      this.#release(txn, step);
+      this.#options.commit({ id: txn.id, writes, reply }, step.nowMs, step.effects);
+    }
+  }
+
+  #end(txn: Transaction, reply: Reply, step: Step): void {
+    this.#release(txn, step);
+    step.effects.push({ kind: "reply", id: txn.id, reply });
+  }
+
+  #release(txn: Transaction, step: Step): void {
+    this.#active.delete(txn);
+    for (const woken of this.#locks.release(txn)) this.#schedule(woken, step);
+  }
+
+  /** Aborts the wounded transactions and continues the woken ones. */
+  #applyLockChanges({ wounded, woken }: LocksChanged<Transaction>, why: string, step: Step): void {
+    for (const txn of wounded) {
+      const at = this.#due.indexOf(txn);
+      if (at !== -1) this.#due.splice(at, 1);
+      this.#end(txn, refusal("conflict", why), step);
+    }
+    for (const txn of woken) this.#schedule(txn, step);
+  }
+
+  #schedule(txn: Transaction, { nowMs }: Step): void {
+    const [lowMs, highMs] = this.#options.stepDelayMs ?? STEP_DELAY_MS;
+    const { seed, self } = this.#options.members;
+    txn.dueMs = nowMs + lowMs + (highMs - lowMs) * draw(seed, this.#draws++, `txn ${self}`);
+    let at = this.#due.length;
+    while (at > 0 && this.#due[at - 1]!.dueMs > txn.dueMs) at--;
+    this.#due.splice(at, 0, txn);
+  }
+
+  #arm({ nowMs, effects }: Step): void {
+    const [first] = this.#due;
+    if (first === undefined || first.dueMs >= this.#armedForMs) return;
+    this.#armedForMs = first.dueMs;
+    effects.push({ kind: "timer", name: this.timer, afterMs: first.dueMs - nowMs });
+  }
+}
+
+function refusal(error: "conflict" | "mismatch", message: string): Reply {
+  return { ok: false, error, message };
+}

@@ -1,0 +1,400 @@
+/**
+ * The leader's part of Raft: replicates its log, commits what a majority has stored, and replies to clients.
+ *
+ * An instance lives as long as the leadership. When it ends, a write whose entry is in the log may still be committed
+ * by the next leader, so its result is unknown (`partial`). All other pending requests had no effect.
+ */
+
+import type { MicroOp, NodeName, RaftConfig, Reply, Session } from "../protocol/wire.js";
+import type { RaftBugChecker } from "../protocol/planted-bugs.js";
+import { Deadlines } from "../protocol/deadlines.js";
+import type { ReplicationDelay } from "../protocol/delay.js";
+import { isWrite } from "../../../../checker/base/micro-op.js";
+import type { Effect, Members, Now } from "../protocol/protocol.js";
+import { type Follower, Followers } from "./followers.js";
+import { Lease } from "./lease.js";
+import type { RaftCommand, RaftMessage } from "./message.js";
+import type { RaftState } from "./raft-state.js";
+
+/** The times of one step of the core, and the list to which it adds its effects. */
+export type StepContext = Now & { readonly effects: Effect[] };
+
+export type RaftWrite = Exclude<RaftCommand, { readonly op: "noop" | "voters" }>;
+export type VoterChange = { readonly kind: "add" | "remove"; readonly node: NodeName };
+
+/** A request that was not answered yet. */
+type Pending =
+  /** `reply`: the reply when the entry is committed. null: what the state machine returns. */
+  | { readonly kind: "write"; readonly id: number; readonly index: number; readonly reply: Reply | null }
+  | { readonly kind: "read"; readonly id: number; readonly round: number; readonly read: RaftRead }
+  /** `from`: before the node becomes a voter, it must have all entries up to this index. */
+  | { readonly kind: "change"; readonly id: number; readonly change: VoterChange; readonly from: number };
+
+export interface RaftLeaderOptions {
+  readonly config: RaftConfig;
+  readonly members: Members;
+  readonly state: RaftState;
+  readonly delay: ReplicationDelay;
+  readonly hasBug: RaftBugChecker;
+  /** Number of followers that must store an entry before it is committed, if more than a majority; null: a majority. */
+  readonly writeQuorum: number | null;
+}
+
+/** A reply that proves what it says once this node is known to lead and `index` is committed. */
+export interface RaftRead {
+  readonly reply: () => Reply;
+  readonly index: number;
+}
+
+/** Maximum entries per message. */
+const ENTRIES_MAX = 256;
+
+export const DEADLINE_TIMER = "deadline";
+
+export class RaftLeader {
+  readonly #options: RaftLeaderOptions;
+  readonly #state: RaftState;
+  readonly #followers: Followers;
+  readonly #lease: Lease;
+  readonly #pending: Deadlines<Pending>;
+  #nextKey = 0;
+  /** Index in the log -> key in `#pending`. */
+  readonly #writes = new Map<number, number>();
+  /** Keys in `#pending`. */
+  readonly #reads = new Set<number>();
+  #change: number | null = null;
+  /** Number of the latest heartbeat round, and the latest one that a majority has answered. */
+  #round = 0;
+  #confirmed = 0;
+
+  constructor(options: RaftLeaderOptions, context: StepContext) {
+    this.#options = options;
+    const { config, members, state, hasBug } = options;
+    this.#state = state;
+    const start = { next: state.entries.lastIndex + 1, nowMs: context.nowMs };
+    this.#followers = new Followers(members.self, members.peers, start);
+    const isUnbounded = config.leaseClockBound === null || hasBug("lease-unbounded");
+    this.#lease = new Lease(config.electionTimeoutMs[0], isUnbounded ? null : config.leaseClockBound);
+    this.#pending = new Deadlines(DEADLINE_TIMER, config.quorumTimeoutMs);
+    // R4 own-term-first: a leader knows what is committed once an entry of its own term is (Ongaro 2014, 6.4).
+    if (!hasBug("commits-earlier-term")) state.append({ op: "noop" }, context.effects);
+    this.sendHeartbeats(context);
+  }
+
+  /** Sends AppendEntries to all followers, even without new entries, so that none of them starts an election. */
+  sendHeartbeats(context: StepContext): void {
+    this.#round++;
+    this.#lease.sent(this.#round, context);
+    for (const name of this.#followers.names) this.#send(name, context);
+    this.#advance(context);
+  }
+
+  /** The index up to which the follower has acknowledged the log. */
+  matchOf(name: NodeName): number {
+    return this.#followers.get(name)!.match;
+  }
+
+  /** Whether a majority answered recently. If not, another leader may exist, and this one must step down. */
+  hasMajority({ nowMs }: Now): boolean {
+    const sinceMs = nowMs - this.#options.config.electionTimeoutMs[1];
+    return this.#majority(nowMs, ({ heardMs }) => heardMs) >= sinceMs;
+  }
+
+  write(id: number, command: RaftWrite, context: StepContext): void {
+    const { session } = command;
+    const previousReply = session === undefined ? null : this.#findReply(session);
+    if (previousReply === null) this.propose(id, command, context);
+    else context.effects.push({ kind: "reply", id, reply: previousReply });
+  }
+
+  /** Appends an entry, and replies when it is committed. Returns its index. */
+  propose(id: number, command: RaftWrite, context: StepContext, reply: Reply | null = null): number {
+    const { index } = this.#state.append(command, context.effects);
+    this.#writes.set(index, this.#addPending({ kind: "write", id, index, reply }, context));
+    for (const name of this.#followers.names) this.#send(name, context);
+    this.#advance(context);
+    return index;
+  }
+
+  #findReply(session: Session): Reply | null {
+    return this.#options.hasBug("retry-applied-twice") ? null : this.#state.stateMachine.findReply(session);
+  }
+
+  /**
+   * ReadIndex: a read must see at least everything that is committed now. It is answered when a majority has
+   * acknowledged a heartbeat round that started after the read arrived, which proves that no other leader existed
+   * (Ongaro 2014, 6.4).
+   */
+  read(id: number, read: RaftRead, context: StepContext): void {
+    const { config, hasBug } = this.#options;
+    const isLeased = config.read === "lease" && this.#lease.holds(context) && this.#canRead();
+    if (isLeased || hasBug("no-read-index")) {
+      context.effects.push({ kind: "reply", id, reply: read.reply() });
+      return;
+    }
+    const isIdle = this.#confirmed === this.#round;
+    this.#reads.add(this.#addPending({ kind: "read", id, read, round: this.#round + 1 }, context));
+    // Otherwise wait for the current round. All reads that arrive meanwhile share the next one.
+    if (isIdle) this.sendHeartbeats(context);
+  }
+
+  changeVoters(id: number, change: VoterChange, context: StepContext): void {
+    const answer = (reply: Reply): void => void context.effects.push({ kind: "reply", id, reply });
+    const { voters } = this.#state.entries;
+    const votes = voters.includes(change.node);
+    if (votes === (change.kind === "add")) answer({ ok: true, value: voters });
+    else if (votes && voters.length === 1) {
+      answer({ ok: false, error: "bad-request", message: `${change.node} is the only voter and cannot be removed` });
+    } else if (this.#change !== null) {
+      answer({ ok: false, error: "conflict", message: "another change of the voters is in progress" });
+    } else if (this.#options.hasBug("config-not-logged")) answer(this.#broadcastVoters(change, context));
+    else {
+      const from = this.#state.entries.lastIndex;
+      this.#change = this.#addPending({ kind: "change", id, change, from }, context);
+      this.#advance(context);
+    }
+  }
+
+  /** The planted bug: broadcasts the new voters instead of logging them. */
+  #broadcastVoters(change: VoterChange, { effects }: StepContext): Reply {
+    const voters = changed(this.#state.entries.voters, change);
+    this.#state.entries.overrideVoters(voters);
+    for (const to of this.#followers.names) effects.push({ kind: "send", to, message: { kind: "voters", voters } });
+    return { ok: true, value: voters };
+  }
+
+  receiveReply(from: NodeName, message: RaftMessage & { readonly kind: "appended" }, context: StepContext): void {
+    const follower = this.#followers.get(from);
+    if (follower === undefined) return;
+    follower.heardMs = context.nowMs;
+    follower.round = Math.max(follower.round, message.round);
+    if (message.ok) {
+      const { baseIndex, lastIndex } = this.#state.entries;
+      if (message.index > follower.match) follower.unacked = { ...follower.unacked, sinceMs: context.nowMs };
+      follower.match = Math.max(follower.match, message.index);
+      follower.next = Math.max(follower.next, follower.match + 1);
+      if (follower.next > baseIndex) {
+        follower.snapshotMs = null;
+        if (follower.next <= lastIndex) this.#send(from, context);
+      }
+    } else this.#resendRejected(from, follower, message, context);
+    this.#advance(context);
+  }
+
+  /** A follower rejects entries if it lacks the one before them. */
+  #resendRejected(
+    to: NodeName,
+    follower: Follower,
+    { index, round }: { readonly index: number; readonly round: number },
+    context: StepContext,
+  ): void {
+    const { match, resent } = follower;
+    // It also rejects everything that was sent before the last resend.
+    const isResent = index === resent.from && round <= resent.round;
+    if (isResent || this.#isInTransit(index, follower, context)) return;
+    // A late reply must not move `next` below a match.
+    follower.next = Math.max(match + 1, Math.min(follower.next, index));
+    follower.unacked = { from: follower.next, sinceMs: context.nowMs };
+    const canSend = follower.next > this.#state.entries.baseIndex || this.#canSendSnapshot(follower, context);
+    // A rejection at or below the match is late or was caused by a duplicate. The next heartbeat covers it.
+    if (index <= match || !canSend) return;
+    follower.resent = { from: index, round: this.#round };
+    this.#send(to, context);
+  }
+
+  connected(peer: NodeName, context: StepContext): void {
+    const follower = this.#followers.get(peer);
+    if (follower === undefined) return;
+    follower.next = follower.match + 1;
+    follower.snapshotMs = null;
+    this.#send(peer, context);
+  }
+
+  #send(to: NodeName, context: StepContext): void {
+    const follower = this.#followers.get(to);
+    if (follower === undefined) return;
+    const { entries, commit, snapshot, term } = this.#state;
+    const round = this.#round;
+    if (follower.next <= entries.baseIndex && this.#canSendSnapshot(follower, context)) {
+      follower.snapshotMs = context.nowMs;
+      const message: RaftMessage = { kind: "snapshot", term, snapshot, round };
+      context.effects.push(this.#options.delay.send(to, message));
+      return;
+    }
+    // While a snapshot is in transit there is nothing to append to, but the follower still needs heartbeats.
+    const prevIndex = follower.next <= entries.baseIndex ? 0 : follower.next - 1;
+    const prevTerm = entries.termOf(prevIndex) ?? 0;
+    const rest = prevIndex === 0 && entries.baseIndex > 0 ? [] : entries.from(prevIndex + 1, ENTRIES_MAX);
+    const message: RaftMessage = { kind: "append", term, prevIndex, prevTerm, entries: rest, commit, round };
+    if (rest.length === 0) context.effects.push({ kind: "send", to, message });
+    else context.effects.push(this.#options.delay.send(to, message));
+    if (follower.next === follower.match + 1) follower.unacked = { from: follower.next, sinceMs: context.nowMs };
+    // Optimistic: if the message is lost, the follower rejects the next one.
+    follower.next += rest.length;
+  }
+
+  /** The injected delay holds back entries but not heartbeats, so a heartbeat can arrive before the entries. */
+  #isInTransit(index: number, { unacked }: Follower, { nowMs }: Now): boolean {
+    return index >= unacked.from && nowMs - unacked.sinceMs < this.#options.delay.maxMs;
+  }
+
+  #canSendSnapshot({ snapshotMs }: Follower, { nowMs }: StepContext): boolean {
+    return snapshotMs === null || nowMs - snapshotMs >= this.#options.config.electionTimeoutMs[0];
+  }
+
+  /** Advances the commit index, confirms heartbeat rounds, and replies to everything that is ready. */
+  #advance(context: StepContext): void {
+    const { hasBug } = this.#options;
+    const index = hasBug("ack-before-quorum") ? this.#state.entries.lastIndex : this.#storedIndex();
+    // R3 own-term-only: an older entry stored on a majority may still be replaced (Ongaro and Ousterhout 2014, figure
+    // 8).
+    const isOwn = this.#state.entries.termOf(index) === this.#state.term;
+    if (index > this.#state.commit && (isOwn || hasBug("commits-earlier-term"))) this.#commit(index, context);
+    this.#confirm(context);
+    this.#tryChange(context);
+  }
+
+  /** The greatest index that enough nodes have stored to commit it. */
+  #storedIndex(): number {
+    const { writeQuorum } = this.#options;
+    const byMajority = this.#majority(this.#state.entries.lastIndex, ({ match }) => match);
+    return writeQuorum === null ? byMajority : Math.min(byMajority, this.#followers.matchedBy(writeQuorum));
+  }
+
+  #commit(index: number, context: StepContext): void {
+    const { invariants } = this.#options.members;
+    invariants?.assert(this.#state.entries.termOf(index) === this.#state.term, "a leader commits in its own term (R3)");
+    invariants?.assert(
+      this.#isMajority(({ match }) => match >= index),
+      "a majority has stored a committed entry",
+    );
+    this.#state.commitTo(index, context.effects, (entry, reply) => {
+      const key = this.#writes.get(entry.index);
+      if (key === undefined) return;
+      this.#writes.delete(entry.index);
+      const write = this.#pending.get(key);
+      this.#pending.delete(key);
+      if (write?.kind === "write") context.effects.push({ kind: "reply", id: write.id, reply: write.reply ?? reply });
+    });
+  }
+
+  #confirm(context: StepContext): void {
+    const round = this.#majority(this.#round, (follower) => follower.round);
+    if (round > this.#confirmed) {
+      this.#confirmed = round;
+      this.#lease.confirmed(round);
+    }
+    if (!this.#canRead()) return;
+    let waits = false;
+    for (const key of this.#reads) {
+      const pending = this.#pending.get(key);
+      if (pending?.kind !== "read") this.#reads.delete(key);
+      else if (pending.round <= this.#confirmed && pending.read.index <= this.#state.commit) {
+        this.#pending.delete(key);
+        this.#reads.delete(key);
+        const { invariants } = this.#options.members;
+        invariants?.assert(this.#knowsCommit(), "a read follows a commit in the leader's term (R4)");
+        invariants?.assert(
+          this.#isMajority((follower) => follower.round >= pending.round),
+          "a majority has confirmed the leader since a read began",
+        );
+        context.effects.push({ kind: "reply", id: pending.id, reply: pending.read.reply() });
+      } else waits ||= pending.round > this.#confirmed;
+    }
+    if (waits && this.#confirmed === this.#round) this.sendHeartbeats(context);
+  }
+
+  /** Whether this leader's state is recent enough to answer reads. */
+  #canRead(): boolean {
+    return this.#knowsCommit() || this.#options.hasBug("read-before-own-term");
+  }
+
+  /** Whether the commit index covers everything that earlier leaders committed. */
+  #knowsCommit(): boolean {
+    return this.#state.entries.termOf(this.#state.commit) === this.#state.term;
+  }
+
+  /**
+   * R5 one-change: voters change by one node at a time. A change starts when the previous one is committed and an entry
+   * of the leader's own term is too (Ongaro's 2015 correction to section 4.1: otherwise two leaders can commit with
+   * disjoint majorities).
+   */
+  #tryChange(context: StepContext): void {
+    if (this.#change === null) return;
+    const pending = this.#pending.get(this.#change);
+    if (pending?.kind !== "change") {
+      this.#change = null;
+      return;
+    }
+    const { entries, commit } = this.#state;
+    const isFree =
+      entries.votersIndex <= commit && (this.#knowsCommit() || this.#options.hasBug("config-before-own-term"));
+    const { id, change, from } = pending;
+    const joining = change.kind === "add" ? this.#followers.get(change.node) : undefined;
+    if (!isFree || (joining !== undefined && joining.match < from)) return;
+    this.#options.members.invariants?.assert(
+      entries.votersIndex <= commit && entries.termOf(commit) === this.#state.term,
+      "voters change after the previous change and an entry of this term are committed (R5)",
+    );
+    const voters = changed(entries.voters, change);
+    const { index } = this.#state.append({ op: "voters", voters }, context.effects);
+    // The same key keeps the deadline.
+    this.#pending.add(this.#change, { kind: "write", id, index, reply: null }, context.nowMs, context.effects);
+    this.#writes.set(index, this.#change);
+    this.#change = null;
+    for (const name of this.#followers.names) this.#send(name, context);
+    this.#advance(context);
+  }
+
+  expire(context: StepContext): void {
+    for (const pending of this.#pending.expire(context.nowMs, context.effects)) {
+      if (pending.kind === "write") this.#writes.delete(pending.index);
+      context.effects.push({
+        kind: "reply",
+        id: pending.id,
+        reply: unfinished(pending, "no majority answered in time"),
+      });
+    }
+  }
+
+  /** Replies to all pending requests when the leadership ends. */
+  end(context: StepContext): void {
+    for (const pending of this.#pending.drain()) {
+      const reply = unfinished(pending, "another leader is being elected");
+      context.effects.push({ kind: "reply", id: pending.id, reply });
+    }
+  }
+
+  #majority(own: number, of: (follower: Follower) => number): number {
+    return this.#followers.reachedByMajority(this.#state.entries.voters, own, of);
+  }
+
+  /** Counts without `#majority`, which the assertions check. */
+  #isMajority(includes: (follower: Follower) => boolean): boolean {
+    const { voters } = this.#state.entries;
+    const { self } = this.#options.members;
+    return 2 * voters.filter((name) => name === self || includes(this.#followers.get(name)!)).length > voters.length;
+  }
+
+  /** Returns its key in `#pending`. */
+  #addPending(pending: Pending, context: StepContext): number {
+    const key = this.#nextKey++;
+    this.#pending.add(key, pending, context.nowMs, context.effects);
+    return key;
+  }
+}
+
+function unfinished({ kind }: Pending, why: string): Reply {
+  return kind === "write"
+    ? { ok: false, error: "partial", message: `in the leader's log, and may yet be committed: ${why}` }
+    : { ok: false, error: "no-quorum", message: `nothing was done: ${why}` };
+}
+
+function changed(voters: readonly NodeName[], { kind, node }: VoterChange): readonly NodeName[] {
+  return kind === "add" ? [...voters, node].toSorted() : voters.filter((name) => name !== node);
+}
+
+/** Whether a transaction only reads. */
+export function isReadOnly(ops: readonly MicroOp[]): boolean {
+  return !ops.some(isWrite);
+}

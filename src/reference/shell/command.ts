@@ -1,0 +1,145 @@
+/** Parses a line of the shell into a command. Pure. */
+
+import type { Json } from "../../../checker/index.js";
+
+export type ShellCommand =
+  | { readonly kind: "nothing" }
+  | { readonly kind: "get" | "del"; readonly key: string }
+  | { readonly kind: "put"; readonly key: string; readonly value: Json }
+  | { readonly kind: "cas"; readonly key: string; readonly from: Json; readonly to: Json }
+  /** null: the current node of the shell. "all": every node. */
+  | { readonly kind: "dump"; readonly node: string | null }
+  | { readonly kind: "nodes" | "heal" | "help" | "quit" }
+  | { readonly kind: "kill" | "start" | "pause" | "resume" | "at"; readonly node: string }
+  | { readonly kind: "partition"; readonly groups: readonly (readonly string[])[] }
+  /** 0 removes the delay. */
+  | { readonly kind: "delay" | "wait"; readonly ms: number };
+
+export type ParsedCommand =
+  { readonly ok: true; readonly command: ShellCommand } | { readonly ok: false; readonly problem: string };
+
+interface CommandDefinition {
+  /** The syntax of the command. */
+  readonly form: string;
+  readonly does: string;
+  readonly parse: (rest: string, nodes: readonly string[]) => ParsedCommand;
+}
+
+const MS_MAX = 600_000;
+
+/** The commands of the shell, with their help and completion. */
+export const SHELL_COMMANDS: { readonly [word: string]: CommandDefinition } = {
+  get: { form: "get k", does: "read a key", parse: withKey("get") },
+  put: { form: "put k v", does: "write a value, as JSON or plain text", parse: put },
+  cas: { form: "cas k a b", does: "write b if the value is a", parse: cas },
+  del: { form: "del k", does: "write null, the value of a key that was never written", parse: withKey("del") },
+  dump: { form: "dump [node|all]", does: "show the data of this node, another one or all", parse: dump },
+  nodes: { form: "nodes", does: "show the nodes, their state and partitions", parse: withoutArguments("nodes") },
+  at: { form: "at n2", does: "connect to another node", parse: withNode("at") },
+  partition: {
+    form: "partition a,b | c",
+    does: "partition the nodes; unnamed nodes form another group",
+    parse: partition,
+  },
+  heal: { form: "heal", does: "remove partitions and delays", parse: withoutArguments("heal") },
+  delay: { form: "delay ms", does: "delay messages between nodes; 0 removes the delay", parse: withDuration("delay") },
+  kill: { form: "kill n2", does: "kill a node with SIGKILL", parse: withNode("kill") },
+  start: { form: "start n2", does: "restart a killed node", parse: withNode("start") },
+  pause: { form: "pause n2", does: "pause a node with SIGSTOP", parse: withNode("pause") },
+  resume: { form: "resume n2", does: "resume a paused node", parse: withNode("resume") },
+  wait: { form: "wait ms", does: "wait before the next command", parse: withDuration("wait") },
+  help: { form: "help", does: "show this list", parse: withoutArguments("help") },
+  quit: { form: "quit", does: "leave the shell; the cluster keeps running", parse: withoutArguments("quit") },
+};
+
+/** `nodes`: the valid names. Empty lines and comments, which begin with #, are the command "nothing". */
+export function parseCommand(line: string, nodes: readonly string[]): ParsedCommand {
+  const text = line.trim();
+  if (text === "" || text.startsWith("#")) return { ok: true, command: { kind: "nothing" } };
+  const [name = ""] = text.split(/\s/, 1);
+  const known = name === "exit" ? "quit" : name;
+  const command = Object.hasOwn(SHELL_COMMANDS, known) ? SHELL_COMMANDS[known] : undefined;
+  if (command === undefined)
+    return problem(`${name}: unknown command (expected one of ${Object.keys(SHELL_COMMANDS).join(", ")})`);
+  return command.parse(text.slice(name.length).trim(), nodes);
+}
+
+const problem = (text: string): ParsedCommand => ({ ok: false, problem: text });
+const parsed = (command: ShellCommand): ParsedCommand => ({ ok: true, command });
+
+const usage = (name: string): ParsedCommand => problem(`expected: ${SHELL_COMMANDS[name]?.form ?? name}`);
+
+function withoutArguments(kind: "nodes" | "heal" | "help" | "quit") {
+  return (rest: string): ParsedCommand => (rest === "" ? parsed({ kind }) : usage(kind));
+}
+
+function withKey(kind: "get" | "del") {
+  return (rest: string): ParsedCommand => (/^\S+$/.test(rest) ? parsed({ kind, key: rest }) : usage(kind));
+}
+
+function withDuration(kind: "delay" | "wait") {
+  return (rest: string): ParsedCommand => {
+    const ms = Number(rest.replace(/ms$/, ""));
+    if (rest === "" || !Number.isFinite(ms) || ms < 0) return usage(kind);
+    return ms > MS_MAX ? problem(`${kind} ${rest}: at most ${MS_MAX} ms`) : parsed({ kind, ms });
+  };
+}
+
+function withNode(kind: "kill" | "start" | "pause" | "resume" | "at") {
+  return (rest: string, nodes: readonly string[]): ParsedCommand => {
+    if (rest === "") return usage(kind);
+    return nodes.includes(rest) ? parsed({ kind, node: rest }) : problem(unknownNode(rest, nodes));
+  };
+}
+
+const unknownNode = (name: string, nodes: readonly string[]): string =>
+  `${name}: unknown node (expected one of ${nodes.join(", ")})`;
+
+function dump(rest: string, nodes: readonly string[]): ParsedCommand {
+  if (rest === "") return parsed({ kind: "dump", node: null });
+  return rest === "all" || nodes.includes(rest)
+    ? parsed({ kind: "dump", node: rest })
+    : problem(unknownNode(rest, [...nodes, "all"]));
+}
+
+function put(rest: string): ParsedCommand {
+  const match = /^(\S+)\s+(.+)$/.exec(rest);
+  if (match === null) return usage("put");
+  const [, key = "", value = ""] = match;
+  return parsed({ kind: "put", key, value: valueOf(value) });
+}
+
+function cas(rest: string): ParsedCommand {
+  const [key, from, to, ...more] = valuesIn(rest);
+  if (key === undefined || from === undefined || to === undefined || more.length > 0) return usage("cas");
+  return parsed({ kind: "cas", key, from: valueOf(from), to: valueOf(to) });
+}
+
+function partition(rest: string, nodes: readonly string[]): ParsedCommand {
+  const named = rest.split("|").map((group) => group.split(/[\s,]+/).filter((name) => name !== ""));
+  const names = named.flat();
+  if (names.length === 0 || named.some((group) => group.length === 0)) return usage("partition");
+  const unknown = names.find((name) => !nodes.includes(name));
+  if (unknown !== undefined) return problem(unknownNode(unknown, nodes));
+  if (new Set(names).size < names.length) return problem("a node can be in one group only");
+  const others = nodes.filter((name) => !names.includes(name));
+  const groups = others.length === 0 ? named : [...named, others];
+  return groups.length < 2
+    ? problem("this cuts no link: all nodes are in the same group")
+    : parsed({ kind: "partition", groups });
+}
+
+/** Parses JSON. Anything else is a string. */
+function valueOf(text: string): Json {
+  try {
+    // The result of JSON.parse is JSON.
+    return JSON.parse(text) as Json;
+  } catch {
+    return text;
+  }
+}
+
+/** Splits the text at spaces, except inside of quotes, braces and brackets. */
+function valuesIn(text: string): readonly string[] {
+  return text.match(/\{[^}]*\}|\[[^\]]*\]|"(?:[^"\\]|\\.)*"|\S+/g) ?? [];
+}

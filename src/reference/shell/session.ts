@@ -1,0 +1,231 @@
+/** A shell session: one client at one node at a time, which executes commands and formats their results. */
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Json } from "../../../checker/index.js";
+import { type RequestResult, type Channel, ReplicaConnection } from "../connection.js";
+import type { Request } from "../server/protocol/wire.js";
+import { type ShellCommand, SHELL_COMMANDS } from "./command.js";
+import type { Control, ClusterStatus } from "./control.js";
+import { errorMessage } from "../../../checker/base/text.js";
+
+export interface ShellSessionOptions {
+  readonly control: Control;
+  /** The first node. */
+  readonly at: string;
+  /** Timeout per request. */
+  readonly timeoutMs: number;
+}
+
+/** Key -> values; more than one if there are siblings. */
+export type StoredValues = { readonly [key: string]: readonly Json[] };
+
+export class ShellSession {
+  readonly #control: Control;
+  readonly #timeoutMs: number;
+  readonly #connections = new Map<string, Channel>();
+  /** Causal context of the last read of each key, sent with the next write of that key. */
+  readonly #contexts = new Map<string, Json>();
+  readonly keys = new Set<string>();
+  #at: string;
+
+  constructor({ control, at, timeoutMs }: ShellSessionOptions) {
+    this.#control = control;
+    this.#timeoutMs = timeoutMs;
+    this.#at = at;
+  }
+
+  /** The current node. */
+  get at(): string {
+    return this.#at;
+  }
+
+  status(): Promise<ClusterStatus> {
+    return this.#control.request({ do: "nodes" });
+  }
+
+  /** Executes a command and returns its output by line. Rejects only if kvtest has a bug. */
+  async do(command: ShellCommand): Promise<readonly string[]> {
+    switch (command.kind) {
+      case "nothing":
+      case "quit":
+        return [];
+      case "help":
+        return Object.values(SHELL_COMMANDS).map(({ form, does }) => `${form.padEnd(20)}${does}`);
+      case "get":
+      case "put":
+      case "del":
+      case "cas":
+        this.keys.add(command.key);
+        return this.#ask(command, new Set());
+      case "dump":
+        return this.#dump(command.node ?? this.#at);
+      case "at":
+        this.#at = command.node;
+        return [];
+      case "wait":
+        await sleep(command.ms);
+        return [];
+      case "nodes":
+        return this.#executeControl({ do: "nodes" }, formatStatus);
+      case "partition":
+        return this.#executeControl({ do: "partition", groups: command.groups }, formatPartition);
+      case "delay":
+        return this.#executeControl({ do: "delay", ms: command.ms }, done);
+      case "heal":
+        return this.#executeControl({ do: "heal" }, done);
+      case "kill":
+      case "start":
+      case "pause":
+      case "resume":
+      default:
+        return this.#executeControl({ do: command.kind, node: command.node }, done);
+    }
+  }
+
+  /** The state of a node; null: no reply. */
+  async readState(node: string): Promise<StoredValues | null> {
+    const answer = await this.#request(node, { op: "dump" });
+    // The documented format of a replica's reply to `dump`.
+    return answer.ok === true ? (answer.value as StoredValues) : null;
+  }
+
+  close(): void {
+    for (const connection of this.#connections.values()) connection.close();
+    this.#connections.clear();
+  }
+
+  async #executeControl(
+    order: Parameters<Control["request"]>[0],
+    format: (status: ClusterStatus, at: string) => readonly string[],
+  ): Promise<readonly string[]> {
+    try {
+      return format(await this.#control.request(order), this.#at);
+    } catch (error) {
+      return [`failed: ${errorMessage(error)}`];
+    }
+  }
+
+  /**
+   * Sends the command to the current node. If that node is down, moves to another and retries there if the command
+   * cannot take effect twice.
+   */
+  async #ask(command: Operation, dead: Set<string>): Promise<readonly string[]> {
+    const node = this.#at;
+    const answer = await this.#request(node, this.#requestOf(command));
+    if (answer.ok !== null || (answer.error !== "unreachable" && answer.error !== "reset")) {
+      return [this.#formatReply(command, answer)];
+    }
+    dead.add(node);
+    const next = await this.#findRunningNode(dead);
+    const failure = answer.error === "unreachable" ? `${node} does not answer` : `${node} stopped before it answered`;
+    if (next === null) return [`${failure}, and no other node is running`];
+    this.#at = next;
+    // A write that was sent may have taken effect, so it is not repeated.
+    const canRetry = answer.error === "unreachable" || command.kind === "get";
+    if (!canRetry) return [`${failure}: outcome unknown. Moved to ${next}`];
+    return [`${failure}: moved to ${next}`, ...(await this.#ask(command, dead))];
+  }
+
+  async #findRunningNode(dead: ReadonlySet<string>): Promise<string | null> {
+    const { nodes } = await this.status().catch(() => ({ nodes: [] }));
+    return nodes.find(({ name, state }) => state === "running" && !dead.has(name))?.name ?? null;
+  }
+
+  #requestOf(command: Operation): Request {
+    const { key } = command;
+    if (command.kind === "get") return { op: "read", key };
+    if (command.kind === "cas") return { op: "cas", key, from: command.from, to: command.to };
+    const value = command.kind === "put" ? command.value : null;
+    const context = this.#contexts.get(key);
+    return context === undefined ? { op: "write", key, value } : { op: "write", key, value, context };
+  }
+
+  #formatReply(command: Operation, answer: RequestResult): string {
+    if (answer.ok === true) {
+      if (command.kind !== "get") return "ok";
+      if (answer.context !== undefined) this.#contexts.set(command.key, answer.context);
+      const { siblings, value } = answer;
+      return siblings === undefined
+        ? formatShellValue(value)
+        : `${siblings.map(formatShellValue).join(" and ")} (siblings)`;
+    }
+    const { error, message } = answer;
+    if (error === "mismatch") return `no: ${message}`;
+    if (error === "timeout")
+      return `no answer in ${this.#timeoutMs} ms${command.kind === "get" ? "" : ": outcome unknown"}`;
+    return `${error}: ${message}`;
+  }
+
+  async #dump(node: string): Promise<readonly string[]> {
+    const { nodes } = await this.status();
+    const names = nodes.map(({ name }) => name).filter((name) => node === "all" || node === name);
+    return formatStates(await Promise.all(names.map(async (name) => [name, await this.readState(name)] as const)));
+  }
+
+  async #request(node: string, request: Request): Promise<RequestResult> {
+    let connection = this.#connections.get(node);
+    if (connection?.usable !== true) {
+      const { nodes } = await this.status();
+      const place = nodes.find(({ name }) => name === node);
+      if (place === undefined) return { ok: null, error: "unreachable", message: "unknown node" };
+      const opened = await ReplicaConnection.open(place, this.#timeoutMs);
+      if (opened.kind === "unreachable") return { ok: null, error: "unreachable", message: opened.why };
+      connection = opened.connection;
+      this.#connections.set(node, connection);
+    }
+    const answer = await connection.request(request, this.#timeoutMs);
+    if (answer.ok === null && answer.error === "timeout") connection.close();
+    return answer;
+  }
+}
+
+const done = (): readonly string[] => ["ok"];
+
+type Operation = ShellCommand & { readonly kind: "get" | "put" | "del" | "cas" };
+
+/** A value in the shell's input notation. */
+const formatShellValue = (value: Json): string =>
+  value === null ? "(nothing)" : typeof value === "string" ? value : JSON.stringify(value);
+
+/** A table with a line per node and a column per key. */
+export function formatStates(
+  states: readonly (readonly [node: string, values: StoredValues | null])[],
+): readonly string[] {
+  const keys = [...new Set(states.flatMap(([, values]) => Object.keys(values ?? {})))].toSorted();
+  const rows = states.map(([node, values]) => [
+    node,
+    ...(values === null ? ["(no answer)"] : keys.map((key) => formatStoredValues(values[key]))),
+  ]);
+  const all = keys.length === 0 ? rows.map(([node = "", none]) => [node, none ?? "(empty)"]) : [["", ...keys], ...rows];
+  const widths = ["", ...keys].map((_, i) =>
+    Math.max(
+      ...all.map((row) => (row.length === 2 && i === 1 && row[1] === "(no answer)" ? 0 : (row[i]?.length ?? 0))),
+    ),
+  );
+  return all.map((row) =>
+    row
+      .map((text, i) => text.padEnd(widths[i] ?? 0))
+      .join("  ")
+      .trimEnd(),
+  );
+}
+
+/** The values of a key on a replica. */
+export const formatStoredValues = (values: readonly Json[] | undefined): string => {
+  const some = (values ?? []).filter((value) => value !== null);
+  return some.length === 0 ? "-" : some.map(formatShellValue).toSorted().join(" & ");
+};
+
+function formatStatus({ title, nodes, groups, delayMs }: ClusterStatus, at: string): readonly string[] {
+  const STATES = { running: "up", stopped: "paused", gone: "down" } as const;
+  return [
+    title,
+    ...nodes.map(({ name, state }) => `${name}  ${STATES[state]}${name === at ? "  (here)" : ""}`),
+    ...(groups.length === 0 ? [] : formatPartition({ groups })),
+    ...(delayMs === 0 ? [] : [`delay ${delayMs} ms`]),
+  ];
+}
+
+const formatPartition = ({ groups }: Pick<ClusterStatus, "groups">): readonly string[] => [
+  `cut: ${groups.map((group) => group.join(",")).join(" | ")}`,
+];

@@ -1,0 +1,23 @@
+/** What a run returns. */
+
+import type { History } from "../../checker/history/operation.js";
+import type { RunVerdict } from "../../checker/judge.js";
+import type { RunConfig, TestSpec } from "../core/test-spec.js";
+import type { JudgedRun } from "./judge-run.js";
+
+/** The outcome of a run. */
+export interface RunResult extends JudgedRun {
+  /** The run directory, with `report.html` and `history.jsonl`. */
+  readonly dir: string;
+  readonly config: RunConfig;
+  readonly interrupted: boolean;
+  /** What went wrong without changing the verdict, such as nodes that had no private networks. */
+  readonly warnings: readonly string[];
+}
+
+/** What a run leaves if it has no directory. */
+export interface JudgedHistory {
+  readonly config: TestSpec;
+  readonly history: History;
+  readonly verdict: RunVerdict;
+}

@@ -1,0 +1,403 @@
+/** Tests which features of kvtest work on this machine, by using them. Cleans up afterwards. */
+
+import type { KnownDatabase } from "../../database/known/built-in.js";
+import {
+  closeSync,
+  existsSync,
+  fdatasyncSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
+import { createServer, type Server } from "node:net";
+import { availableParallelism, freemem, tmpdir, totalmem } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import { errorMessage, formatList } from "../../../checker/base/text.js";
+import { explainNoDataDisk } from "../../../nemesis/host/data-disk.js";
+import { findFaketime } from "../../../nemesis/host/faketime.js";
+import { findExecutable } from "../../../nemesis/host/run-program.js";
+import { explainNoSandbox, startProgram } from "../../../nemesis/host/sandbox.js";
+import { createSlowDisk, explainNoSlowDisk } from "../../../nemesis/host/slow-disk.js";
+import { createProcessGroupTarget } from "../../../nemesis/index.js";
+import { poll } from "../../../nemesis/timeout.js";
+import { describeFix, installHere } from "../../cluster/packages.js";
+import { findObstacle, type Obstacle } from "../../cluster/private-network.js";
+import { DATABASES } from "../../database/known/catalogue.js";
+import { explainOfflineBuild } from "../../cluster/container/build-network.js";
+import { CONTAINER_ENGINES } from "../../cluster/container/container-image.js";
+import { findMissingPackages, findMissingPrograms, findProgram } from "../../cluster/installed-program.js";
+
+export interface EnvironmentCheck {
+  readonly name: string;
+  /** needed: `kvtest run` does not work without it. useful: only some features need it. */
+  readonly kind: "needed" | "useful";
+  readonly status: "ok" | "missing" | "broken";
+  /** What was measured, or the error. */
+  readonly detail: string;
+  /** What does not work without it; null if it is available. */
+  readonly impact: string | null;
+  /** How to install it; null if it is available or cannot be installed. */
+  readonly install: string | null;
+}
+
+type Found = Omit<EnvironmentCheck, "name" | "kind">;
+
+const PORTS = 100;
+const TRY_MS = 10_000;
+const FSYNCS = 20;
+
+/** Features that exist on Linux only, and what does not work without them. */
+const LINUX_ONLY = {
+  "network namespaces":
+    "partitions cut only the links to {peers}, and databases that need their own addresses cannot run",
+  "control groups": "no limits of CPU time by quota; the fault starve stops processes for short times instead",
+  libfaketime: "no clock faults in external databases",
+  "slow disks": "no slow disks of external databases",
+  libfiu: "no disk errors in external databases",
+  "small disks": "no full disks of external databases",
+  "power failures": "no loss of writes that external databases have not synced",
+  "container images": "no databases that are not installed (--db-image)",
+  "downloads in builds": "RUN lines of a Dockerfile have no network, unless podman or Docker builds it",
+} as const;
+
+/** `db`: the built-in database that will be tested; null: the reference store. */
+export async function checkEnvironment(db: string | null): Promise<readonly EnvironmentCheck[]> {
+  const network = db === null ? undefined : DATABASES.get(db)?.().network;
+  const isRoot = process.getuid?.() === 0;
+  const install = installHere;
+  const obstacle = await findObstacle();
+  const checks: readonly (readonly [
+    name: string,
+    kind: EnvironmentCheck["kind"],
+    check: () => Promise<Found> | Found,
+  ])[] = [
+    // kvtest does not start with an older version.
+    ["Node.js", "needed", () => available(`${process.version} (${process.execPath})`)],
+    [
+      "shell",
+      "needed",
+      () =>
+        program(
+          ["/bin/sh", "-c", "echo ok"],
+          "guardian, which kills the nodes after a crash of kvtest",
+          install("dash"),
+        ),
+    ],
+    ["ports", "needed", ports],
+    ["disk", "needed", disk],
+    ["process states", "needed", () => processStates(install("procps"))],
+    ["cores and memory", "useful", size],
+    ["root", "useful", () => root(isRoot)],
+    ["network namespaces", network === "namespaces" ? "needed" : "useful", () => namespaces(obstacle)],
+    ["control groups", "useful", controlGroups],
+    ["libfaketime", "useful", () => faketime(install("libfaketime"))],
+    ["slow disks", "useful", () => slowDisks(install("strace"))],
+    ["libfiu", "useful", () => failingCalls(install("libfiu"))],
+    ["small disks", "useful", () => smallDisks(isRoot, install("util-linux"))],
+    ["power failures", "useful", () => powerFailures(install("e2fsprogs"))],
+    ["container images", "useful", () => containerImages(install("podman"))],
+    ["downloads in builds", "useful", () => buildNetwork(install("slirp4netns"))],
+    ...[...DATABASES].map(
+      ([name, database]) =>
+        [name, name === db ? "needed" : "useful", () => checkDatabase(database, obstacle?.why ?? null)] as const,
+    ),
+    ["Chromium", "useful", () => chromium(install("chromium"))],
+  ];
+  // One after another, because some checks measure times.
+  const findings: EnvironmentCheck[] = [];
+  for (const [name, kind, check] of checks) {
+    const impact = process.platform === "linux" ? undefined : Object.entries(LINUX_ONLY).find(([one]) => one === name);
+    const found: Found =
+      impact === undefined
+        ? await safely(check)
+        : { status: "missing", detail: "requires Linux", impact: impact[1], install: null };
+    findings.push({ name, kind, ...found });
+  }
+  return findings;
+}
+
+async function safely(check: () => Promise<Found> | Found): Promise<Found> {
+  try {
+    return await check();
+  } catch (error) {
+    const detail = `the check failed: ${errorMessage(error)}`;
+    return { status: "broken", detail, impact: "unknown", install: null };
+  }
+}
+
+const available = (detail: string): Found => ({ status: "ok", detail, impact: null, install: null });
+const firstLine = (text: string): string => text.trim().split("\n")[0]?.trim().slice(0, 120) ?? "";
+
+interface ProgramResult {
+  readonly status: EnvironmentCheck["status"];
+  readonly out: string;
+}
+
+async function runProgram([command = "", ...args]: readonly string[]): Promise<ProgramResult> {
+  const { exitCode, failed, stdout, stderr, code } = await execa(command, args, {
+    reject: false,
+    stdin: "ignore",
+    timeout: TRY_MS,
+    forceKillAfterDelay: 500,
+  });
+  if (code === "ENOENT") return { status: "missing", out: "not found" };
+  const words = firstLine(failed ? `${stderr}\n${stdout}` : `${stdout}\n${stderr}`);
+  return failed ? { status: "broken", out: words || `exit code ${exitCode ?? "none"}` } : { status: "ok", out: words };
+}
+
+/** Checks that the program is installed and runs. */
+async function program(words: readonly string[], what: string, install: string): Promise<Found> {
+  const { status, out } = await runProgram(words);
+  if (status === "ok") return available(out || "runs");
+  return { status, detail: status === "missing" ? out : `does not run: ${out}`, impact: `no ${what}`, install };
+}
+
+/** `noNamespaces`: why network namespaces, which most databases need, are unavailable; null if they work. */
+async function checkDatabase(database: KnownDatabase, noNamespaces: string | null): Promise<Found> {
+  const found = await findPrograms(database);
+  const { name, network } = database();
+  if (network !== "namespaces" || noNamespaces === null) return found;
+  return {
+    status: found.status === "ok" ? "broken" : found.status,
+    detail: `${found.detail}; ${noNamespaces}`,
+    impact: `no test of ${name}, except with --hosts or --endpoints`,
+    install: process.platform === "linux" ? found.install : null,
+  };
+}
+
+async function findPrograms(database: KnownDatabase): Promise<Found> {
+  const definition = database();
+  const { programs = [], packages, version: [command = "", ...args] = [], name } = definition;
+  const missingPrograms = findMissingPrograms(programs);
+  const missing = [...missingPrograms.map((one) => one.command), ...findMissingPackages(packages)];
+  const install = [
+    ...new Set((missingPrograms.length === 0 ? programs : missingPrograms).map((one) => installHere(one.package))),
+    ...findMissingPackages(packages).map((one) => `npm install ${one}`),
+  ].join(" && ");
+  if (missing.length === 0) return program([findProgram(command) ?? command, ...args], `test of ${name}`, install);
+  return { status: "missing", detail: `no ${missing.join(", ")}`, impact: `no test of ${name}`, install };
+}
+
+async function ports(): Promise<Found> {
+  const servers: Server[] = [];
+  try {
+    for (let i = 0; i < PORTS; i++) servers.push(await listening());
+    const range = "/proc/sys/net/ipv4/ip_local_port_range";
+    const [from, to] = existsSync(range) ? readFileSync(range, "utf8").trim().split(/\s+/) : [];
+    return available(`${PORTS} at once on 127.0.0.1${from === undefined ? "" : `, of ${from} to ${to}`}`);
+  } catch (error) {
+    const why = errorMessage(error);
+    const detail = `${servers.length} of ${PORTS} on 127.0.0.1, then: ${why}`;
+    return {
+      status: "broken",
+      detail,
+      impact: "a cluster of n nodes needs about n × (n + 2) ports",
+      install: "raise ulimit -n",
+    };
+  } finally {
+    await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
+  }
+}
+
+const listening = (): Promise<Server> =>
+  new Promise((resolve, reject) => {
+    const server = createServer();
+    server.on("error", reject);
+    server.listen(0, "127.0.0.1", () => resolve(server));
+  });
+
+/** Checks the free space and measures syncs. Every acknowledged write of the reference store waits for one or two. */
+function disk(): Found {
+  const dir = mkdtempSync(join(tmpdir(), "kvtest-doctor-"));
+  try {
+    const file = openSync(join(dir, "synced"), "w");
+    const took: number[] = [];
+    for (let i = 0; i < FSYNCS; i++) {
+      const began = performance.now();
+      writeSync(file, "x".repeat(200));
+      fdatasyncSync(file);
+      took.push(performance.now() - began);
+    }
+    closeSync(file);
+    took.sort((a, b) => a - b);
+    const { bavail, bsize } = statfsSync(process.cwd());
+    const freeGb = (bavail * bsize) / 1e9;
+    const detail = `${freeGb.toFixed(1)} GB free here; a sync takes ${(took[FSYNCS / 2] ?? 0).toFixed(2)} ms, at most ${(took.at(-1) ?? 0).toFixed(2)} ms`;
+    if (freeGb >= 0.2) return available(detail);
+    return { status: "broken", detail, impact: "a run of a minute can write 100 MB", install: "free some space" };
+  } finally {
+    rmSync(dir, { recursive: true, force: true });
+  }
+}
+
+async function processStates(install: string): Promise<Found> {
+  if (existsSync("/proc/self/stat")) return available("/proc");
+  return program(
+    ["ps", "-o", "state=", "-p", String(process.pid)],
+    "evidence that nodes were killed or paused",
+    install,
+  );
+}
+
+const gb = (bytes: number): string => (bytes / 2 ** 30).toFixed(1);
+
+function size(): Found {
+  return available(`${availableParallelism()} cores, ${gb(freemem())} of ${gb(totalmem())} GB free`);
+}
+
+function root(isRoot: boolean): Found {
+  if (isRoot) return available("yes");
+  const impact = "no power failures and no limits of CPU time by quota; everything else works without root";
+  return { status: "missing", detail: "no", impact, install: null };
+}
+
+function namespaces(obstacle: Obstacle | null): Found {
+  if (obstacle === null) return available("every node gets its own network and processes");
+  const status = obstacle.fix === null ? "missing" : "broken";
+  return { status, detail: obstacle.why, impact: LINUX_ONLY["network namespaces"], install: describeFix(obstacle) };
+}
+
+async function controlGroups(): Promise<Found> {
+  const idle = execa(process.execPath, ["-e", `setTimeout(() => {}, ${TRY_MS})`], { detached: true, reject: false });
+  const node = createProcessGroupTarget("idle", () => idle.pid ?? null);
+  try {
+    await node.starve({ cpuShare: 0.5, by: "quota" });
+    await node.starve(null);
+    return available("limit the CPU time of a process");
+  } catch (error) {
+    return { status: "missing", detail: errorMessage(error), impact: LINUX_ONLY["control groups"], install: null };
+  } finally {
+    // Node would send the signal of a process that did not start to its own group.
+    if (idle.pid !== undefined) idle.kill("SIGKILL");
+    await idle;
+  }
+}
+
+/** Checks that the clock really changes, because libfaketime can fail silently. */
+async function faketime(install: string): Promise<Found> {
+  const impact = LINUX_ONLY.libfaketime;
+  const { status, out } = await runProgram(["faketime", "-f", "@2001-02-03 04:05:06", "date", "+%Y"]);
+  const library = findFaketime();
+  if (status === "ok" && out === "2001" && library !== null)
+    return available(`changes the clock of a process (${library})`);
+  if (status === "ok" && out === "2001")
+    return { status: "broken", detail: "its library was not found", impact, install };
+  return {
+    status: status === "missing" ? "missing" : "broken",
+    detail: status === "ok" ? `the clock stayed in ${out}` : out,
+    impact,
+    install,
+  };
+}
+
+/** Checks that a call of a running program is really delayed. */
+async function slowDisks(install: string): Promise<Found> {
+  const impact = LINUX_ONLY["slow disks"];
+  const detail = explainNoSlowDisk();
+  if (detail !== null && findExecutable("strace") === null) return { status: "missing", detail, impact, install };
+  if (detail !== null) return { status: "broken", detail, impact, install: null };
+  const dir = mkdtempSync(join(tmpdir(), "kvtest-doctor-"));
+  writeFileSync(join(dir, "file"), "");
+  const writer = startProgram({
+    words: ["sh", "-c", "exec 4>file; while read -r line; do echo >&4; done"],
+    cwd: dir,
+    stdout: "pipe",
+    stderr: "pipe",
+    // Some systems allow ptrace only there.
+    sandbox: (await explainNoSandbox()) === null ? { hostName: "n1" } : undefined,
+  });
+  const slow = createSlowDisk(dir, async () => (await (await writer.members)?.list()) ?? []);
+  try {
+    await slow.setDisk({ kind: "slow", on: "write", delayMs: 1 });
+    const delayed = await poll(TRY_MS, async () => {
+      writer.child.stdin?.write("\n");
+      return (await slow.diskHits("slow")) > 0 ? true : null;
+    });
+    if (delayed === null) throw new Error("strace delayed no call");
+    return available("strace delays calls of a process");
+  } catch (error) {
+    return { status: "broken", detail: errorMessage(error), impact, install: null };
+  } finally {
+    await slow.setDisk(null);
+    writer.child.stdin?.end();
+    await writer.exited;
+    writer.release();
+    rmSync(dir, { recursive: true, force: true });
+  }
+}
+
+/** Checks that a call really fails, because libfiu can fail silently. */
+async function failingCalls(install: string): Promise<Found> {
+  const impact = LINUX_ONLY.libfiu;
+  const reads = ["fiu-run", "-x", "-c", "enable name=posix/io/rw/read,failinfo=5", "cat", "/dev/null"];
+  if ((await runProgram(["fiu-run", "-h"])).status === "missing")
+    return { status: "missing", detail: "not found", impact, install };
+  const { out } = await runProgram(reads);
+  if (/Input\/output error/i.test(out)) return available("makes calls of a process fail");
+  return { status: "broken", detail: `the calls did not fail: ${out}`, impact, install };
+}
+
+/** Uses a new mount namespace, so that nothing is left mounted. */
+async function smallDisks(isRoot: boolean, install: string): Promise<Found> {
+  const script =
+    "mount -t tmpfs -o size=64k kvtest /mnt && ! head -c 100000 /dev/zero 2>/dev/null > /mnt/full && echo full";
+  const { status, out } = await runProgram([
+    "unshare",
+    ...(isRoot ? [] : ["--user", "--map-root-user"]),
+    "--mount",
+    "sh",
+    "-c",
+    script,
+  ]);
+  if (status === "ok") return available("fill up");
+  const impact = LINUX_ONLY["small disks"];
+  if (status === "missing") return { status, detail: out, impact, install };
+  return { status: "broken", detail: out, impact, install: null };
+}
+
+function powerFailures(install: string): Found {
+  const detail = explainNoDataDisk();
+  if (detail === null) return available("can be simulated on a separate file system");
+  return { status: "missing", detail, impact: LINUX_ONLY["power failures"], install };
+}
+
+async function containerImages(install: string): Promise<Found> {
+  const impact = LINUX_ONLY["container images"];
+  const engines = await Promise.all(
+    // Docker needs its daemon. `podman info` would leave a process of podman behind.
+    CONTAINER_ENGINES.map(async (engine) => ({
+      engine,
+      ...(await runProgram(engine === "docker" ? [engine, "info", "--format", "ok"] : [engine, "--version"])),
+    })),
+  );
+  const working = engines.find(({ status }) => status === "ok");
+  if (working === undefined) {
+    const broken = engines.find(({ status }) => status === "broken");
+    const detail =
+      broken === undefined ? `no ${formatList(CONTAINER_ENGINES, "or")}` : `${broken.engine}: ${broken.out}`;
+    return { status: broken === undefined ? "missing" : "broken", detail, impact, install };
+  }
+  const { status, out } = await runProgram(["unshare", "--map-root-user", "--mount", "true"]);
+  if (status === "ok") return available(`with ${working.engine}`);
+  return { status: "broken", detail: `no user namespaces: ${out}`, impact, install: null };
+}
+
+function buildNetwork(install: string): Found {
+  const detail = explainOfflineBuild();
+  if (detail === null) return available("with slirp4netns");
+  return { status: "missing", detail, impact: LINUX_ONLY["downloads in builds"], install };
+}
+
+async function chromium(install: string): Promise<Found> {
+  for (const name of ["chromium", "chromium-browser", "google-chrome"]) {
+    const { status, out } = await runProgram([name, "--version"]);
+    if (status === "ok") return available(out);
+  }
+  const impact = "tests of the HTML pages are skipped (only relevant for developing kvtest)";
+  return { status: "missing", detail: "not found", impact, install };
+}

@@ -1,0 +1,64 @@
+/** Describes the databases that `--db` accepts. */
+
+import { listMissing } from "../../cluster/packages.js";
+import { listWorkloads } from "../../config/plan.js";
+import type { KnownDatabase } from "../../database/known/built-in.js";
+import { type DatabaseDefinition, listOperations } from "../../database/definition.js";
+import { readVersion } from "../../cluster/installed-program.js";
+import { readMeta } from "../../option.js";
+import { WORKLOADS } from "../../workload/presets.js";
+
+/** Its version on this machine, its workloads, its promises, its settings, and options that find a violation. */
+export async function describeDatabase(name: string, database: KnownDatabase): Promise<string> {
+  const definition = database();
+  const settings = listSettings(database);
+  const violations = database.results.flatMap(({ flags, found }) => (found === null ? [] : [`${flags}  ${found}`]));
+  const valid = database.results.flatMap(({ flags, found }) => (found === null ? [flags] : []));
+  return [
+    `${name}  ${await describeVersion(definition)}`,
+    ...formatRows("workloads", [describeWorkloads(definition)]),
+    ...formatRows("promises", [describePromises(definition)]),
+    ...formatRows("settings", settings),
+    ...formatRows("fails with", violations),
+    ...formatRows("passes with", valid),
+    "",
+  ].join("\n");
+}
+
+async function describeVersion(definition: DatabaseDefinition): Promise<string> {
+  const { version } = definition;
+  const missing = listMissing(definition);
+  if (missing.length > 0) return missing.join("; ");
+  return (version === undefined ? null : await readVersion(version)) ?? "installed";
+}
+
+/** `name=a|b  what it changes`, the default first. */
+export const listSettings = ({ options }: KnownDatabase): readonly string[] =>
+  Object.entries(options).map(
+    ([name, schema]) => `${name}=${readMeta(schema).placeholder?.slice(1, -1)}  ${schema.description}`,
+  );
+
+const listSupported = (definition: DatabaseDefinition): readonly string[] =>
+  listWorkloads({ operations: listOperations(definition), transactions: definition.workloads });
+
+function describeWorkloads(definition: DatabaseDefinition): string {
+  const workloads = listSupported(definition);
+  const basic = [...WORKLOADS].filter(([, preset]) => preset().methods === undefined).map(([name]) => name);
+  if (!basic.every((name) => workloads.includes(name))) return workloads.join(", ");
+  return ["all of registers and transactions", ...workloads.filter((name) => !basic.includes(name))].join(", ");
+}
+
+function describePromises({ promises = {}, ...definition }: DatabaseDefinition): string {
+  const { registers = "linearizable", transactions = "strict-serializable", underFaults = true } = promises;
+  const workloads = listSupported(definition);
+  const models = [
+    ...(workloads.includes("register") ? [`registers: ${registers ?? "nothing"}`] : []),
+    ...(workloads.includes("list-append") ? [`transactions: ${transactions ?? "nothing"}`] : []),
+    ...(["watch", "lock", "log"] as const).filter((name) => workloads.includes(name) && promises[name] !== false),
+    ...(definition.run?.["workload"] === "total-queue" ? ["messages: at-least-once"] : []),
+  ];
+  return `${models.join(", ")}${underFaults ? "" : "; nothing after faults, when acknowledged writes may be lost"}`;
+}
+
+const formatRows = (title: string, rows: readonly string[]): readonly string[] =>
+  rows.map((row, i) => `  ${(i === 0 ? title : "").padEnd(11)}  ${row}`);

@@ -1,0 +1,82 @@
+/** Starts a user's database without testing it, for `kvtest doctor` and `kvtest init`. */
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { NO_UNDO_JOURNAL } from "../../../nemesis/host/undo-journal.js";
+import { inspectCluster, type ReachableCluster } from "../../database/http/check-definition.js";
+import { DefinitionError, type PreflightResult } from "../../database/http/preflight.js";
+import { NodeStartError } from "../../cluster/node.js";
+import type { PlannedTest } from "../../config/plan.js";
+import { OWN_PREFIX } from "../../core/client.js";
+import { SILENT_OBSERVER } from "../../core/observer.js";
+import { UsageError } from "../../core/usage-error.js";
+import type { DatabaseDefinition } from "../../database/definition.js";
+import { hideSecretsInLogs } from "../../run/node-logs.js";
+
+export interface Trial {
+  readonly cluster: ReachableCluster;
+  /** Each call uses new keys. @throws UsageError if a node exits */
+  readonly preflight: (
+    definition: DatabaseDefinition & Required<Pick<DatabaseDefinition, "http">>,
+  ) => Promise<PreflightResult>;
+}
+
+/**
+ * No process is left when the promise settles. If it rejects, the logs of the nodes stay in a temporary directory.
+ * @throws UsageError if the cluster does not start, or the signal is aborted
+ */
+export async function tryDatabase<T>(
+  { test, database }: Pick<PlannedTest, "test" | "database">,
+  signal: AbortSignal,
+  work: (trial: Trial) => Promise<T>,
+): Promise<T> {
+  const dir = mkdtempSync(join(tmpdir(), "kvtest-preflight-"));
+  const keyPrefix = OWN_PREFIX + Date.now().toString(36);
+  const context = { test, dir, keyPrefix, journal: NO_UNDO_JOURNAL, faults: [], recordMessages: false };
+  let count = 0;
+  try {
+    const started = await database.start({ ...context, observer: SILENT_OBSERVER, skipsPreflight: true });
+    // The cluster of a definition has endpoints.
+    const cluster = started.cluster as ReachableCluster;
+    const preflight: Trial["preflight"] = async (definition) => {
+      const result = await inspectCluster(cluster, { definition, keyPrefix: `${keyPrefix}t${count++}`, signal });
+      const exit = result.exits.find(({ allowed }) => allowed === null);
+      if (exit === undefined) return result;
+      if (result.mistake !== null) throw new DefinitionError(database.info.name, result.mistake);
+      throw new UsageError(`${exit.node} exited during the preflight (${exit.status}):`, exit.log);
+    };
+    let result: T;
+    try {
+      result = await work({ cluster, preflight });
+    } finally {
+      await cluster.stop();
+    }
+    await database.removeKeys?.(keyPrefix);
+    rmSync(dir, { recursive: true, force: true });
+    return result;
+  } catch (error) {
+    hideSecretsInLogs(dir);
+    rmSync(signal.aborted ? dir : join(dir, "data"), { recursive: true, force: true });
+    if (signal.aborted) throw new UsageError("interrupted", []);
+    if (error instanceof UsageError) error.message += `\n  logs of the nodes: ${join(dir, "logs")}`;
+    throw error instanceof NodeStartError
+      ? new UsageError(`${database.info.name} does not start:`, [error.message])
+      : error;
+  }
+}
+
+/** What the preflight saw, one fact per line. */
+export const describePreflight = ({
+  writers,
+  readers,
+  isStale,
+  slowestMs,
+  warnings,
+}: PreflightResult): readonly string[] => [
+  `writes are accepted by ${writers.join(", ") || "no node"}`,
+  `written values are read from ${readers.join(", ") || "no node"}`,
+  ...(isStale ? ["a read returned the old value after a write was acknowledged"] : []),
+  `the slowest operation took ${Math.ceil(slowestMs)} ms`,
+  ...warnings,
+];

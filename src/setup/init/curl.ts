@@ -1,0 +1,200 @@
+/** Turns two pasted `curl` lines into request templates. */
+
+import { parseArgs } from "node:util";
+import { split } from "shlex";
+import { isObject, type Json, parseJson } from "../../../checker/base/json.js";
+import { errorMessage, invalidValue } from "../../../checker/base/text.js";
+import { UsageError } from "../../core/usage-error.js";
+import type { HttpRequest, HttpTemplate } from "../../database/http/http-template.js";
+
+/** The names under which APIs take a key and a value. */
+export const KEY_NAME = /^(?:x-)?(?:key|k|id|name)$/i;
+export const VALUE_NAME = /^(?:x-)?(?:value|val|v|data|content)$/i;
+
+export const EXAMPLES = {
+  write: `curl -X PUT localhost:8000/kv/foo -d '{"value":"bar"}'`,
+  read: "curl localhost:8000/kv/foo",
+} as const;
+
+interface CurlRequest {
+  readonly method: string;
+  readonly port: number;
+  readonly path: string;
+  readonly headers: { readonly [name: string]: string };
+  readonly body: string;
+}
+
+const refuse = (f: "read" | "write", line: string, why: string): UsageError =>
+  new UsageError("invalid options:", [invalidValue(`--${f}`, line, why)]);
+
+/** Splits a command line as a shell does. @throws UsageError */
+export function splitWords(flag: string, line: string): readonly string[] {
+  try {
+    return split(line.replaceAll(/\\\r?\n|\\ (?= *-)/g, " ").replace(/^\s*\$ /, ""));
+  } catch (error) {
+    throw new UsageError("invalid options:", [invalidValue(flag, line, errorMessage(error))]);
+  }
+}
+
+const TEXTS = { type: "string", multiple: true } as const;
+const DATA = ["data", "data-raw", "data-binary", "data-ascii", "data-urlencode", "json"];
+const CURL_OPTIONS = {
+  ...Object.fromEntries([...DATA, "url", "connect-timeout", "retry"].map((name) => [name, TEXTS])),
+  data: { ...TEXTS, short: "d" },
+  request: { ...TEXTS, short: "X" },
+  header: { ...TEXTS, short: "H" },
+  user: { ...TEXTS, short: "u" },
+  form: { ...TEXTS, short: "F" },
+  output: { ...TEXTS, short: "o" },
+  "write-out": { ...TEXTS, short: "w" },
+  "max-time": { ...TEXTS, short: "m" },
+  get: { type: "boolean", short: "G" },
+} as const;
+
+function parseCurl(f: "read" | "write", line: string): CurlRequest {
+  const words = splitWords(`--${f}`, line);
+  const args = words.slice(1, words.includes("|") ? words.indexOf("|") : undefined);
+  const { values, positionals } = parseArgs({ args, options: CURL_OPTIONS, strict: false, allowPositionals: true });
+  const all = (name: string): readonly string[] => [values[name] ?? []].flat().map(String);
+  const url = /^(?:http:\/\/)?[^/?:]+(?::(\d+|\{port\}))?([/?].*)?$/.exec([...all("url"), ...positionals][0] ?? "");
+  if (!/^curl(?:\.exe)?$/.test(words[0] ?? "") || url === null)
+    throw refuse(f, line, `expected a request over plain HTTP, such as ${EXAMPLES[f]}`);
+  const data = DATA.flatMap(all).join("&");
+  if (data.startsWith("@") || all("form").length > 0) throw refuse(f, line, "expected the body as text after -d");
+  const headers = [
+    ...all("header").map((header) => /^([^:]*):?\s*(.*)$/.exec(header)!.slice(1) as [string, string]),
+    ...all("user").map((user) => ["Authorization", `Basic ${Buffer.from(user).toString("base64")}`] as const),
+  ].filter(([name, value]) => !/^content-(?:length:|type:application\/json$)/i.test(`${name}:${value}`));
+  const path = (url[2] ?? "/").replace(/^\?/, "/?");
+  const isQuery = values["get"] === true && data !== "";
+  return {
+    method: (all("request").at(-1) ?? (data === "" || isQuery ? "GET" : "POST")).toUpperCase(),
+    port: Number(url[1]) || 80,
+    path: isQuery ? `${path}${path.includes("?") ? "&" : "?"}${data}` : path,
+    headers: Object.fromEntries(headers),
+    body: isQuery ? "" : data,
+  };
+}
+
+/** A part of a request that may be the key or the value. */
+interface Slot {
+  readonly place: "segment" | "parameter" | "header" | "member" | "name" | "body";
+  readonly name: string;
+  readonly text: string;
+}
+
+/** Replaces the slots for which `replace` returns a placeholder. */
+function mapSlots(request: CurlRequest, replace: (slot: Slot) => string | null): CurlRequest {
+  const at = (place: Slot["place"], name: string, text: string): string => replace({ place, name, text }) ?? text;
+  const mapParameters = (query: string): string =>
+    query.replace(/([^&=]+)=([^&]*)/g, (_, name: string, text: string) => `${name}=${at("parameter", name, text)}`);
+  const mapJson = (json: Json, name: string): string => {
+    if (Array.isArray(json)) return `[${json.map((item: Json) => mapJson(item, name)).join()}]`;
+    if (
+      isObject(json) &&
+      (name === "" || !VALUE_NAME.test(name) || Object.keys(json).some((one) => VALUE_NAME.test(one)))
+    ) {
+      const members = Object.entries(json).map(
+        ([one, value]) => `${JSON.stringify(at("name", "", one))}:${mapJson(value, one)}`,
+      );
+      return `{${members.join()}}`;
+    }
+    if (typeof json === "string") return JSON.stringify(at("member", name, json));
+    return at("member", name, JSON.stringify(json));
+  };
+  const [segments = "", query] = request.path.split(/\?(.*)/);
+  const path =
+    segments.replace(/[^/]+/g, (text) => at("segment", "", text)) +
+    (query === undefined ? "" : `?${mapParameters(query)}`);
+  const headers = Object.entries(request.headers).map(([name, text]) => [name, at("header", name, text)] as const);
+  // The result of JSON.parse.
+  const json = parseJson(request.body) as Json | undefined;
+  const mapText = (text: string): string =>
+    /^[\w.-]+=/.test(text) ? mapParameters(text) : text && at("body", "", text);
+  return {
+    ...request,
+    path,
+    headers: Object.fromEntries(headers),
+    body: json === undefined ? mapText(request.body) : mapJson(json, ""),
+  };
+}
+
+function listSlots(request: CurlRequest): readonly Slot[] {
+  const slots: Slot[] = [];
+  mapSlots(request, (slot) => {
+    slots.push(slot);
+    return null;
+  });
+  return slots;
+}
+
+function fillSlot(request: CurlRequest, index: number, placeholder: string): CurlRequest {
+  let next = 0;
+  return mapSlots(request, () => (next++ === index ? placeholder : null));
+}
+
+const has = ({ path, headers, body }: CurlRequest, placeholder: string): boolean =>
+  JSON.stringify([path, headers, body]).includes(placeholder);
+
+/** The last slot that passes the first test that any does; -1: none. */
+const findSlot = (slots: readonly Slot[], tests: readonly ((slot: Slot, index: number) => boolean)[]): number =>
+  tests.map((test) => slots.findLastIndex(test)).find((index) => index >= 0) ?? -1;
+
+const isNamedKey = ({ name }: Slot): boolean => /^(?:x-)?key$/i.test(name);
+const isSegment = ({ place }: Slot): boolean => place === "segment";
+
+/**
+ * The lines are examples with some key and value, or contain {key} and {value}. `port`: that of the write.
+ * @throws UsageError if a line is no HTTP request, or its key or value cannot be found
+ */
+export function readCurlLines(
+  writeLine: string,
+  readLine: string,
+): { readonly http: HttpTemplate; readonly port: number } {
+  let [write, read] = [parseCurl("write", writeLine), parseCurl("read", readLine)];
+  const mark = (f: "read" | "write", request: CurlRequest, index: number, name: string): CurlRequest => {
+    if (has(request, `{${name}}`)) return request;
+    if (index >= 0) return fillSlot(request, index, `{${name}}`);
+    throw refuse(
+      f,
+      f === "read" ? readLine : writeLine,
+      `cannot tell which part is the ${name}: write {${name}} there`,
+    );
+  };
+  const [readSlots, writeSlots] = [listSlots(read), listSlots(write)];
+  const readKey = findSlot(readSlots, [
+    isNamedKey,
+    ({ name }) => KEY_NAME.test(name),
+    ({ place }) => place === "body",
+    isSegment,
+  ]);
+  const example = readSlots[readKey]?.text;
+  read = mark("read", read, readKey, "key");
+  const writeKey = findSlot(writeSlots, [
+    isNamedKey,
+    ({ text, name }) => text === example && !VALUE_NAME.test(name),
+    ({ name }) => KEY_NAME.test(name),
+    ({ place, text }) =>
+      place === "name" && !VALUE_NAME.test(text) && writeSlots.filter((slot) => slot.place === "name").length === 1,
+    isSegment,
+  ]);
+  write = mark("write", write, writeKey, "key");
+  const slots = listSlots(write);
+  const isFree = ({ text }: Slot): boolean => !text.includes("{key}");
+  const inBody = slots.filter((slot) => isFree(slot) && (slot.place === "member" || slot.place === "body"));
+  const value = findSlot(slots, [
+    (slot) => isFree(slot) && /^val(?:ue)?$/i.test(slot.name),
+    (slot) => isFree(slot) && VALUE_NAME.test(slot.name),
+    (slot) => inBody.length === 1 && slot === inBody[0],
+    (slot, index) => write.body === "" && isFree(slot) && index === writeKey + 1 && slot.place !== "header",
+  ]);
+  write = mark("write", write, value, "value");
+  return { http: { read: toTemplate(read, "GET"), write: toTemplate(write, "PUT") }, port: write.port };
+}
+
+const toTemplate = ({ method, path, headers, body }: CurlRequest, usualMethod: string): HttpRequest => ({
+  ...(method !== usualMethod && { method }),
+  path,
+  ...(Object.keys(headers).length > 0 && { headers }),
+  ...(body !== "" && { body }),
+});

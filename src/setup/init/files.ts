@@ -1,0 +1,130 @@
+/** The files that `kvtest init` writes: a suite and a CI workflow. */
+
+import { stringify } from "yaml";
+import { isObject } from "../../../checker/base/json.js";
+import { listWorkflowCommands } from "../../cluster/packages.js";
+import type { KnownDatabase } from "../../database/known/built-in.js";
+import type { DatabaseDefinition } from "../../database/definition.js";
+import { listSettings } from "../doctor/describe-database.js";
+
+/** The suite for `--db`. Each test requires what the database promises. */
+export const formatBuiltInSuite = (
+  name: string,
+  database: KnownDatabase,
+): string => `# What ${name} must guarantee under faults. Run it with \`npx kvtest ci\`.
+database: ${name}
+run: { time-limit: 20s } # options of \`kvtest run\` for all tests
+retries: 2 # after a missed limit, never after a proven violation
+
+# Without \`expect\`, a test requires what the documentation promises. To require more: expect: [linearizable, p99 < 500ms]
+# Settings for \`run: { set: name=value }\`, the default first:
+${listSettings(database)
+  .map((line) => `#   ${line}\n`)
+  .join("")}tests:
+  - { name: no faults }
+  - { name: partitions, run: { nemesis: partition } }
+  - { name: kills, run: { nemesis: kill } }
+  - { name: all nodes are killed at once, run: { nemesis: kill, target: all } }
+  # As root: - { name: all nodes lose power, run: { faults: at 4s damage all lose-unsynced } }
+`;
+
+/** A comment above each field of a definition, in the order of the file. */
+const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
+  name: "",
+  compose: "Its services are the nodes. Its variables are settings: npx kvtest sweep --set NAME=1..3",
+  start: "Runs once for each node. {data} survives restarts; the output is in logs/ of the run directory.",
+  port: "",
+  ports: "",
+  nodes: "",
+  http: "A write without a successful reply is unknown: it may have taken effect.",
+  clientNodes: "The nodes that answer reads. leader: only the current leader does.",
+  writeNodes: "The nodes that get the writes. leader: those that accept them at the time.",
+  promises:
+    "What a run requires: linearizable (no stale read), sequential, causal, monotonic-reads, ... or null. In any case\n" +
+    "the replicas that clients can read must agree in the end and lose no acknowledged write. One run can differ: --expect converges",
+  run: "How long a client waits for a reply.",
+};
+
+const formatFlow = (value: unknown): string => stringify(value, { collectionStyle: "flow", lineWidth: 0 }).trim();
+
+/** Requests and nodes get a line each. */
+function formatField(field: string, value: unknown): readonly string[] {
+  const isLong = isObject(value) && ["start", "nodes", "http"].includes(field);
+  if (!isLong) return [`${field}: ${formatFlow(value)}`];
+  return [`${field}:`, ...Object.entries(value).map(([name, one]) => `  ${name}: ${formatFlow(one)}`)];
+}
+
+/** The suite of a user's store. `nodes`: null if the definition names them. `slowestMs`: of the operations of the preflight. */
+export function formatOwnSuite(
+  learned: DatabaseDefinition,
+  { nodes, slowestMs }: { readonly nodes: number | null; readonly slowestMs: number },
+): string {
+  // Under load, and with a larger quorum, operations take longer than in the preflight.
+  const definition = { ...learned, run: { timeout: `${Math.min(10, 2 + Math.floor((3 * slowestMs) / 1000))}s` } };
+  const lines = Object.entries(COMMENTS).flatMap(([field, comment]) => {
+    const value: unknown = Reflect.get(definition, field);
+    const comments = comment === "" ? [] : comment.split("\n").map((line) => `# ${line}`);
+    return value === undefined ? [] : [...comments, ...formatField(field, value)];
+  });
+  return `# \`npx kvtest run\` tests this database, and \`npx kvtest ci\` runs the tests below. After a change: \`npx kvtest doctor\`.
+# All fields: node_modules/kvtest/src/batch/ci/README.md
+database:
+${lines.map((line) => `  ${line}\n`).join("")}
+run: { ${nodes === null ? "" : `nodes: ${nodes}, `}time-limit: 10s, rate: 200 } # options of \`kvtest run\` for all tests
+retries: 2 # after a missed limit, never after a proven violation
+tests:
+  - { name: no faults, run: { workload: unique-register, rate: max } } # rare defects need many operations
+  - { name: network partitions, run: { nemesis: partition, workload: unique-register, fault-length: 2s..3s, time-limit: 20s } }
+  - { name: killed nodes, run: { nemesis: kill } }
+  - { name: all nodes are killed at once, run: { nemesis: kill, target: all } } # remove it if data is in memory only
+  # - { name: limits, run: { nemesis: partition }, expect: [converges within 5s, lost writes = 0] }
+`;
+}
+
+interface WorkflowSteps {
+  /** Lines of the workflow that build or install the database. */
+  readonly install: readonly string[];
+  /** npm packages that must be in devDependencies. */
+  readonly packages: readonly string[];
+}
+
+const OWN_DATABASE: WorkflowSteps = {
+  install: ["# CHANGE: build the database, or install its dependencies."],
+  packages: ["kvtest"],
+};
+
+/** For a database that kvtest knows: installs its packages. */
+export function listSteps({ programs = [], packages = [] }: DatabaseDefinition): WorkflowSteps {
+  const commands = programs.flatMap((program) => listWorkflowCommands(program.package));
+  const install = ["- run: |", ...[...new Set(commands)].map((command) => `    ${command}`)];
+  return { install, packages: ["kvtest", ...packages] };
+}
+
+/** `suite`: name of the suite file. */
+export const formatWorkflow = (suite: string, { install, packages } = OWN_DATABASE): string => `name: kvtest
+on: [push, pull_request]
+permissions:
+  contents: read
+jobs:
+  consistency:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: | # Every node gets its own network, without root.
+          sudo apt-get update && sudo apt-get install -y iproute2 nftables
+          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      ${install.join("\n      ")}
+      - run: npm ci # CHANGE: ${packages.join(" and ")} must be in devDependencies
+      - run: npx kvtest ci ${suite} --junit kvtest.xml
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: kvtest
+          path: |
+            kvtest.xml
+            runs/
+`;

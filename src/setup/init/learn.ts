@@ -1,0 +1,82 @@
+/** Completes a definition from the replies of its running store. */
+
+import { isObject, type Json, sameJson } from "../../../checker/base/json.js";
+import { describeSuccess } from "../../database/http/corrections.js";
+import { DefinitionError, type PreflightResult } from "../../database/http/preflight.js";
+import type { DatabaseDefinition } from "../../database/definition.js";
+import { requestJson } from "../../database/http/http-client.js";
+import type { HttpTemplate } from "../../database/http/http-template.js";
+import { UsageError } from "../../core/usage-error.js";
+import type { Trial } from "../doctor/try-database.js";
+import { readOpenApi } from "./openapi.js";
+
+/** The fields of a definition that depend on replies. */
+export type Learned = Pick<DatabaseDefinition, "clientNodes" | "writeNodes"> & { readonly http: HttpTemplate };
+
+const CORRECTIONS_MAX = 8;
+const OPENAPI_TIMEOUT_MS = 10_000;
+
+/** Null: no node has a document with a read and a write at one of the paths. */
+export async function fetchRequests({ cluster }: Trial, paths: readonly string[]): Promise<HttpTemplate | null> {
+  const fetches = cluster.nodes.flatMap(({ name }) =>
+    paths.map((path) =>
+      requestJson({ path }, cluster.endpointOf(name), { signal: AbortSignal.timeout(OPENAPI_TIMEOUT_MS) }).catch(
+        () => null,
+      ),
+    ),
+  );
+  return readOpenApi(await Promise.all(fetches));
+}
+
+/**
+ * Applies the corrections of the preflight until it passes. The result is that of the last one.
+ * @throws DefinitionError for a mistake without a correction; UsageError if no write succeeds
+ */
+export async function learnReplies(
+  { cluster, preflight }: Trial,
+  definition: DatabaseDefinition,
+  first: Learned,
+): Promise<{ readonly learned: Learned; readonly result: PreflightResult }> {
+  let learned = first;
+  for (let count = 0; ; count++) {
+    const result = await preflight({ ...definition, ...learned });
+    const { mistake } = result;
+    const { clientNodes = cluster.nodes } = { ...definition, ...learned };
+    if (mistake !== null) {
+      if (mistake.correction === undefined || count >= CORRECTIONS_MAX)
+        throw new DefinitionError(definition.name, mistake);
+      // A correction has the type of its field.
+      learned = setField(learned as unknown as Json, mistake.field, mistake.correction) as unknown as Learned;
+      continue;
+    }
+    if (result.writers.length === 0) throw new UsageError(`${definition.name} acknowledges no write:`, result.warnings);
+    if (result.failing.length > 0 && result.readers.length === 1 && sameJson(result.readers, result.writers)) {
+      learned = { ...learned, clientNodes: "leader" };
+      continue;
+    }
+    const hasFollowers =
+      clientNodes === "leader" || (result.writers.length > 0 && result.writers.length < clientNodes.length);
+    const ok = result.acknowledgement && describeSuccess(result.acknowledgement);
+    const complete: Learned = {
+      ...(hasFollowers && { writeNodes: "leader" }),
+      ...learned,
+      ...(ok !== null && { http: { ...learned.http, write: { ...learned.http.write, ok: [ok] } } }),
+    };
+    if (ok === null) return { learned: complete, result };
+    // Other nodes may acknowledge with other words.
+    const strict = await preflight({ ...definition, ...complete });
+    const fits =
+      strict.mistake === null &&
+      sameJson(strict.writers, result.writers) &&
+      strict.warnings.length <= result.warnings.length;
+    return { learned: fits ? complete : { ...complete, http: learned.http }, result };
+  }
+}
+
+/** "" removes the field. */
+function setField(json: Json | undefined, [name, ...rest]: readonly string[], value: Json): Json {
+  if (name === undefined) return value;
+  const members = isObject(json) ? json : {};
+  const all = Object.entries({ ...members, [name]: setField(members[name], rest, value) });
+  return Object.fromEntries(all.filter(([one, held]) => one !== name || held !== ""));
+}

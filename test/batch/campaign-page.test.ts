@@ -1,0 +1,133 @@
+import { expect, test } from "vitest";
+import type { CampaignBlock, CampaignHeader, ShardFile } from "../../src/batch/campaign/campaign-file.js";
+import { formatCampaign } from "../../src/batch/campaign/campaign-page.js";
+import { listKnownFailures, reportCampaign } from "../../src/batch/campaign/campaign-report.js";
+import { sumExercised } from "../../src/batch/campaign/run-outcome.js";
+
+/** A shard with ten runs of each test, `invalid` of which found a violation. */
+function shardOf(tests: readonly { readonly expected: "valid" | "invalid"; readonly invalid: number }[]): ShardFile {
+  const header: CampaignHeader = {
+    format: 4,
+    kind: "shard",
+    version: "1",
+    program: { commit: null, sources: {}, programs: {}, host: "a" },
+    startedAt: "2026-01-01T00:00:00Z",
+    shard: { index: 0, count: 1 },
+    seed: 1,
+    tests: tests.map(({ expected }, i) => ({
+      name: `t${i}`,
+      expected,
+      simulated: true,
+      drawn: true,
+      command: "kvtest run",
+    })),
+  };
+  const blocks = tests.map(({ invalid }, test): CampaignBlock => {
+    const counts = { runs: 10, valid: 10 - invalid, invalid, vacuous: 0, unknown: 0, failed: 0 };
+    const refuted: CampaignBlock["refuted"] = invalid === 0 ? {} : { "not linearizable: stale read": invalid };
+    return {
+      kind: "block",
+      test,
+      first: 0,
+      ...counts,
+      refuted,
+      failures: [],
+      error: null,
+      exercised: sumExercised([]),
+      inconclusive: null,
+      costMs: 100,
+      tookMs: 100,
+    };
+  });
+  return {
+    file: "results-1-of-1.jsonl",
+    header,
+    blocks,
+    repeats: [],
+    known: [],
+    goal: { budget: { forMs: null, runs: 10 }, unknownMax: 0 },
+    isFinished: true,
+    damaged: [],
+  };
+}
+
+const summarize = (tests: Parameters<typeof shardOf>[0]): string =>
+  formatCampaign(reportCampaign([shardOf(tests)])).split("\n")[0] ?? "";
+
+test("known bugs count neither as violations nor as claims that held", () => {
+  const found = { expected: "invalid", invalid: 4 } as const;
+  const missed = { expected: "invalid", invalid: 0 } as const;
+  expect(summarize([found, found])).toBe("VALID  2 of 2 known bugs found.");
+  expect(summarize([found, missed])).toBe("UNKNOWN  1 of 2 known bugs found, but not t1.");
+  expect(summarize([found, { expected: "valid", invalid: 0 }])).toBe(
+    "VALID  Every claim held in 10 runs. At most 27.8 % of such runs show a violation (95 % confidence). 1 of 1 known bug found.",
+  );
+  expect(summarize([found, { expected: "valid", invalid: 1 }])).toBe(
+    "INVALID  1 test of 1 violated a claim: t1 in 1 of 10 runs. 1 of 1 known bug found.",
+  );
+});
+
+test("runs that proved nothing are accepted only up to the stated share", () => {
+  const shard = shardOf([{ expected: "valid", invalid: 0 }]);
+  const judge = (unknownMax: number): string =>
+    formatCampaign(
+      reportCampaign([
+        {
+          ...shard,
+          blocks: shard.blocks.map((block) => ({ ...block, valid: 8, vacuous: 1, unknown: 1 })),
+          goal: { budget: { forMs: null, runs: 10 }, unknownMax },
+        },
+      ]),
+    );
+  expect(judge(0)).toMatch(/^UNKNOWN[^]*t0: 2 of 10 runs proved nothing \(--allow-unknown accepts none\)/);
+  expect(judge(0.19)).toMatch(/^UNKNOWN/);
+  expect(judge(0.2)).toMatch(/^VALID.*2 runs proved nothing; up to 20(\.0)? % of each test are accepted/);
+});
+
+test("a campaign names the faults without an effect, and does not pass if no partition had one", () => {
+  const shard = shardOf([{ expected: "valid", invalid: 0 }]);
+  const judge = (faults: { readonly [kind: string]: number }): string => {
+    const exercised = { ...sumExercised([]), operations: 1, faults, idle: { partition: 2, delay: 1 } };
+    return formatCampaign(reportCampaign([{ ...shard, blocks: shard.blocks.map((one) => ({ ...one, exercised })) }]));
+  };
+  expect(judge({ kill: 3 })).toMatch(/^UNKNOWN[^]*t0: no partition had an effect/);
+  expect(judge({ kill: 3, partition: 1 })).toMatch(/^VALID[^]*no effect +another 2 partition, 1 delay/);
+});
+
+test.each([
+  ["valid", "VALID"],
+  ["invalid", "INVALID  1 known failure failed again."],
+  ["unknown", "UNKNOWN"],
+] as const)("a known failure whose run is now %s makes a campaign without violations %s", (status, start) => {
+  const known = [{ kind: "known", test: "t0", checker: "linearizable", seed: 99, commit: null, status }] as const;
+  const report = reportCampaign([{ ...shardOf([{ expected: "valid", invalid: 0 }]), known }]);
+  expect(formatCampaign(report).slice(0, start.length)).toBe(start);
+  expect(listKnownFailures(report).map(({ seed }) => seed)).toEqual(status === "valid" ? [] : [99]);
+});
+
+test.each([
+  [1, 0, "VALID"],
+  [1, 1, "UNKNOWN"],
+  [2, 0, "UNKNOWN"],
+])(
+  "%i runs without a recovery, recurring %i times, make a campaign %s whatever share may be unknown",
+  (stalls, recurred, status) => {
+    const shard = shardOf([{ expected: "valid", invalid: 0 }]);
+    const title = "no recovery after the faults";
+    const run = { seed: 1, command: "kvtest run --seed 1", costMs: 1, foundAfterMs: 1, dir: null };
+    const failures = [{ checker: "completed", title, cause: "", picture: [], ...run }];
+    const counts = { valid: 10 - stalls, vacuous: stalls, refuted: { [title]: stalls } };
+    const text = formatCampaign(
+      reportCampaign([
+        {
+          ...shard,
+          blocks: shard.blocks.map((block) => ({ ...block, ...counts, failures })),
+          repeats: [{ kind: "repeat", test: 0, title, seed: 1, runs: 3, recurred, tookMs: 1 }],
+          goal: { budget: { forMs: null, runs: 10 }, unknownMax: 1 },
+        },
+      ]),
+    );
+    expect(text.split(" ")[0]).toBe(status);
+    expect(text).toContain(`recurred in ${recurred} of 3 repetitions with other seeds\n      kvtest run --seed 1`);
+  },
+);

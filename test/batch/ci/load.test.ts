@@ -1,0 +1,190 @@
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { loadSuite, type Suite } from "../../../src/config/suite.js";
+import type { DefinedDatabase } from "../../../src/database/create-database.js";
+import { UsageError } from "../../../src/core/usage-error.js";
+import { DATABASES } from "../../../src/database/known/catalogue.js";
+import { formatBuiltInSuite } from "../../../src/setup/init/files.js";
+import { freshDir } from "../../cli/kvtest.js";
+
+async function load(name: string, text: string) {
+  const dir = freshDir();
+  writeFileSync(join(dir, name), text);
+  return loadSuite(dir, 100);
+}
+/** The lines of the error below its heading. */
+const problemsOf = (name: string, text: string): Promise<readonly string[]> =>
+  load(name, text).then(
+    () => [],
+    (error: unknown) => {
+      if (!(error instanceof UsageError)) throw error;
+      return error.message
+        .split("\n")
+        .slice(1)
+        .map((line) => line.trim());
+    },
+  );
+const chosenOf = ({ tests }: Suite) => (tests[0]!.planned.database as DefinedDatabase).chosen;
+
+const YAML = `# a suite
+run: { nodes: 3, time-limit: 2s }
+unknown: retry
+tests:
+  - name: calm
+  - name: partition
+    run:
+      nemesis: [partition, kill]
+      seed: 7
+    expect: [linearizable, p99 < 50ms during partition]
+    expected: invalid
+`;
+
+test("a suite in YAML is parsed, and its tests override the common flags", async () => {
+  const suite = await load("kvtest.config.yaml", YAML);
+  expect(suite.tests).toMatchObject([
+    {
+      name: "calm",
+      expected: "valid",
+      unknown: "retry",
+      retries: 2,
+      isSeeded: false,
+      planned: {
+        test: {
+          database: { name: "reference" },
+          seed: 100,
+          nodes: ["n1", "n2", "n3"],
+          timeLimitMs: 2000,
+          claims: ["linearizable", "converges"],
+          nemesis: { faults: [] },
+        },
+      },
+    },
+    {
+      name: "partition",
+      expected: "invalid",
+      isSeeded: true,
+      planned: {
+        test: {
+          seed: 7,
+          nemesis: { faults: ["partition", "kill"] },
+          claims: ["linearizable"],
+          limits: ["p99 < 50ms during partition"],
+        },
+      },
+      expect: ["linearizable", "p99 < 50ms during partition"],
+    },
+  ]);
+  expect(suite.tests.map(({ line }) => line)).toEqual([5, 6]);
+});
+
+test.each([...DATABASES])("the suite that kvtest init --db %s writes is valid", async (name, database) => {
+  const suite = await load("kvtest.config.yaml", formatBuiltInSuite(name, database));
+  expect(suite.tests.map(({ planned }) => planned.test.database.name)).toEqual(Array(4).fill(name));
+});
+
+test("all problems are reported with their lines", async () => {
+  const text = `unknown: maybe
+database: { name: x, start: { command: ./x, arg: [] }, http: { read: { path: kv }, write: { path: /kv } } }
+tests:
+  - name: one
+    expect: linearisable
+`;
+  expect(await problemsOf("kvtest.config.yaml", text)).toEqual([
+    expect.stringMatching(/^line 1: unknown: .*"fail"\|"retry"\|"pass"/),
+    'line 2: database.start: Unrecognized key: "arg"',
+    expect.stringMatching(/^line 2: database\.http\.read\.path: expected a path that begins with/),
+  ]);
+  const values = `run: { nodes: 3, color: red }
+tests:
+  - name: one
+    run: { nemesis: floods, mode: leader,
+      write-quorum: 9 }
+    expect:
+      - linearisable
+      - p99 < 3 parsecs
+  - name: one
+    run: { json: true, read-repair: 1 }
+`;
+  expect(await problemsOf("kvtest.config.yaml", values)).toEqual([
+    expect.stringMatching(/^line 1: run\.color: color: unknown option \(expected one of workload, /),
+    expect.stringMatching(/^line 7: tests\[0\]\.expect\[0\]: "linearisable": expected a claim/),
+    expect.stringMatching(/^line 8: tests\[0\]\.expect\[1\]: "p99 < 3 parsecs"/),
+    expect.stringMatching(/^line 9: tests\[1\]\.name: duplicate name "one" \(already used by tests\[0\]\)/),
+    expect.stringMatching(/^line 10: tests\[1\]\.run\.json: not supported in a suite \(use kvtest ci --json\)/),
+    expect.stringMatching(/^line 10: tests\[1\]\.run\.read-repair: read-repair: unknown option/),
+    expect.stringMatching(/^line 4: tests\[0\]\.run: invalid value for --write-quorum: "9" \(expected 0\.\.2/),
+    expect.stringMatching(/^line 4: tests\[0\]\.run: invalid value for --nemesis: "floods"/),
+  ]);
+  expect(await problemsOf("kvtest.config.yaml", "tests:\n  - name: [\n")).toEqual([
+    expect.stringMatching(/^line \d: /),
+  ]);
+  expect(await problemsOf("kvtest.config.yaml", "")).toEqual([expect.stringContaining("expected object")]);
+});
+
+const OWN = `
+database:
+  name: notes
+  start: { command: ./notes, args: ["--port", "{port}"] }
+  http: { read: { path: "/{key}" }, write: { path: "/{key}" } }
+`;
+
+test("an external database has no reference-store flags and no transactions, and converges without a dump", async () => {
+  const text = `${OWN}
+tests:
+  - { name: one, run: { mode: quorum } }
+  - { name: two, run: { workload: bank }, expect: bank }
+  - { name: three, expect: converges }
+  - { name: four }
+`;
+  expect(await problemsOf("kvtest.config.yml", text)).toEqual([
+    expect.stringContaining("tests[0].run: --mode applies to the reference store only, not to notes"),
+    expect.stringContaining("tests[1].run: --workload bank requires a client with transact"),
+  ]);
+  const suite = await load("kvtest.config.yml", `${OWN}\ntests: [{ name: four }]\n`);
+  expect(suite.tests[0]).toMatchObject({
+    planned: { test: { nodes: ["n1", "n2", "n3"], database: { name: "notes" } } },
+  });
+});
+
+test("a suite in TypeScript needs no build and no installed kvtest", async () => {
+  const text = `
+import { defineConfig, defineDatabase, DefiniteError, type DatabaseClient } from "kvtest";
+const client = (): DatabaseClient => ({
+  read: async () => { throw new DefiniteError("unreachable", "no"); },
+  write: async (key: string, value) => {},
+});
+const database = defineDatabase({ name: "in code", start: ({ name, port }) => ({ command: "x", args: [name, String(port)] }), client });
+export default defineConfig({ database, tests: [{ name: "typed" as string, expect: "linearizable" }] });
+`;
+  const suite = await load("kvtest.config.ts", text);
+  expect(suite.tests[0]).toMatchObject({ name: "typed", planned: { test: { database: { name: "in code" } } } });
+  expect(suite.tests[0]?.line).toBeNull();
+  expect(chosenOf(suite).definition.client).toBeTypeOf("function");
+});
+
+test("a module that throws or exports no suite is reported without a stack trace", async () => {
+  expect(await problemsOf("kvtest.config.ts", "throw new RangeError('too small');")).toEqual([
+    expect.stringContaining("RangeError: too small"),
+  ]);
+  expect(await problemsOf("kvtest.config.mjs", "export default { test: [] };")).toEqual([
+    expect.stringContaining("tests: "),
+    expect.stringContaining('"test"'),
+  ]);
+});
+
+test("a missing suite is reported", async () => {
+  await expect(loadSuite(freshDir(), 100)).rejects.toThrow("no suite found:");
+  await expect(loadSuite("nowhere.yaml", 100)).rejects.toThrow(UsageError);
+});
+
+test("a database starts in the directory of its definition, wherever the suite is", async () => {
+  const dir = freshDir();
+  mkdirSync(join(dir, "store"));
+  writeFileSync(
+    join(dir, "store/db.yaml"),
+    "name: notes\nstart: { command: ./notes }\nhttp: { read: { path: / }, write: { path: / } }\n",
+  );
+  writeFileSync(join(dir, "kvtest.config.yaml"), "database: store/db.yaml\ntests: [{ name: one }]\n");
+  expect(chosenOf(await loadSuite(dir, 100)).cwd).toBe(join(dir, "store"));
+});

@@ -1,0 +1,220 @@
+import { expect, test } from "vitest";
+import { type LoadedTest, loadDatabase, requireDatabase } from "../../src/config/load.js";
+import { type PlannedTest, requirePlan, withOptions } from "../../src/config/plan.js";
+import { runTest } from "../../src/config/run-test.js";
+import type { DatabaseDefinition } from "../../src/database/definition.js";
+import { drawTest } from "../../src/batch/campaign/draw-test.js";
+import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
+import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
+
+type DrawnTest = PlannedTest & { readonly setting: Setting };
+
+const REFERENCE_SOURCE = await requireDatabase();
+const resolveTest = (source: LoadedTest, options: LoadedTest["options"]) => requirePlan(withOptions(source, options));
+
+function drawMany(source: LoadedTest, given: Setting, count: number): readonly DrawnTest[] {
+  return Array.from({ length: count }, (_, i) => {
+    const drawn = drawTest(source, given, i + 1);
+    if (!drawn.ok) throw new Error(`seed ${i + 1}: ${drawn.problems.join("; ")}`);
+    return { ...drawn.value.planned, setting: drawn.value.setting };
+  });
+}
+
+/** A store that is never started. */
+async function defineStore(fields: Partial<DatabaseDefinition>): Promise<LoadedTest> {
+  const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
+  const source = await loadDatabase(
+    { name: "store", start: { command: "store", args: ["{port}"] }, http, ...fields },
+    ".",
+  );
+  if (!source.ok) throw new Error(source.problems.join("; "));
+  return source.value;
+}
+
+const faultsOf = (tests: readonly DrawnTest[]) => tests.flatMap(({ schedule }) => schedule.faults);
+const kindsOf = (tests: readonly DrawnTest[]) => new Set<string>(faultsOf(tests).map(({ fault }) => fault.f));
+const sizesOf = (tests: readonly DrawnTest[]) => new Set(tests.map(({ test: { nodes } }) => nodes.length));
+
+test("forty seeds of a real database vary everything, and their options repeat the test", async () => {
+  const source = await requireDatabase("etcd");
+  const tests = drawMany(source, {}, 40);
+  const workloads = tests.map(({ test: { workload } }) => workload.name);
+  expect(workloads).toEqual(expect.arrayContaining(["register", "unique-register", "list-append"]));
+  expect(sizesOf(tests)).toEqual(new Set([1, 3]));
+  expect(tests.some(({ test: { rate }, schedule }) => rate === null && schedule.faults.length === 0)).toBe(true);
+  expect(tests.some(({ setting }) => setting["set snapshot-count"] === "10")).toBe(true);
+  expect([...kindsOf(tests)]).toEqual(expect.arrayContaining(["partition", "kill", "pause", "rolling"]));
+  const lengths = faultsOf(tests).map(({ forMs }) => forMs);
+  expect(Math.min(...lengths)).toBeLessThan(10);
+  expect(Math.max(...lengths)).toBeGreaterThan(15_000);
+  for (const { setting, test: drawn, schedule } of tests) {
+    expect(drawn.claims.filter((claim) => claim !== "converges")).not.toEqual([]);
+    expect(drawn.timeLimitMs).toBeLessThanOrEqual(30_000);
+    expect(resolveTest(source, { ...toOptions(setting), seed: String(drawn.seed) })).toMatchObject({
+      test: drawn,
+      schedule,
+    });
+  }
+});
+
+test("half of the tests of a stream keep one node away for long, while many clients write", async () => {
+  const source = await requireDatabase("etcd");
+  const listOutages = (workload: string) =>
+    drawMany(source, { workload, nodes: "3" }, 20).filter((one) => faultsOf([one]).some(({ forMs }) => forMs > 10_000));
+  const outages = listOutages("watch");
+  expect(outages.length).toBeGreaterThanOrEqual(9);
+  expect(listOutages("register").length).toBeLessThanOrEqual(5);
+  for (const { test: drawn, setting } of outages) {
+    expect(drawn).toMatchObject({ concurrency: 32, rate: null });
+    expect(Object.keys(setting).join()).not.toContain("flap");
+  }
+});
+
+test("a slow disk is drawn together with crashes that can overlap it", () => {
+  const tests = drawMany(REFERENCE_SOURCE, { simulate: "", mode: "raft", nodes: "1" }, 30);
+  const slow = tests.filter((one) => kindsOf([one]).has("disk"));
+  expect(slow.length).toBeGreaterThan(8);
+  for (const { setting } of slow) {
+    expect(setting["set kill.signals"]).toBe("SIGKILL");
+    expect(setting["schedule"]).toBeUndefined();
+  }
+});
+
+test("deletes are drawn only for the reference store", async () => {
+  const hasDeletes = ({ setting }: DrawnTest): boolean => "set workload.delete-rate" in setting;
+  expect(drawMany(await defineStore({}), {}, 20).some(hasDeletes)).toBe(false);
+  expect(drawMany(REFERENCE_SOURCE, { simulate: "", workload: "register" }, 20).some(hasDeletes)).toBe(true);
+});
+
+test("options that are given are held fixed", () => {
+  const given = {
+    simulate: "",
+    mode: "raft",
+    nodes: "5",
+    nemesis: "kill",
+    "set workload.keys": "7",
+    "set snapshot-every": "33",
+  };
+  const tests = drawMany(REFERENCE_SOURCE, { ...given, timeLimit: "2" }, 10);
+  for (const { test: drawn } of tests)
+    expect(drawn).toMatchObject({
+      timeLimitMs: 2000,
+      workload: { options: { keys: 7 } },
+      database: { settings: { "snapshot-every": "33" } },
+    });
+  expect([sizesOf(tests), kindsOf(tests)]).toEqual([new Set([5]), new Set(["kill"])]);
+  expect(new Set(tests.map(({ test: { rate } }) => rate)).size).toBeGreaterThan(5);
+});
+
+test("a definition gets only the faults and the nodes under which it keeps its promises", async () => {
+  const plain = drawMany(await defineStore({}), {}, 40);
+  expect(sizesOf(plain)).toEqual(new Set([3]));
+  expect([...kindsOf(plain)]).toEqual(expect.arrayContaining(["partition", "kill", "pause"]));
+  for (const kind of ["damage", "wipe", "corrupt", "clock"]) expect([...kindsOf(plain)]).not.toContain(kind);
+
+  const campaign = { nodes: [1, 5], withFaults: ["wipe"], withoutFaults: ["pause", "kill-all"] } as const;
+  const offered = drawMany(await defineStore({ campaign }), {}, 80);
+  expect(sizesOf(offered)).toEqual(new Set([1, 5]));
+  expect(sizesOf(offered.filter((one) => kindsOf([one]).has("wipe")))).toEqual(new Set([5]));
+  expect([...kindsOf(offered)]).not.toContain("pause");
+  expect(offered.map(({ setting }) => setting["target"])).not.toContain("all");
+
+  const fragile = await defineStore({ promises: { underFaults: false } });
+  expect(kindsOf(drawMany(fragile, {}, 10))).toEqual(new Set());
+  expect(kindsOf(drawMany(fragile, { expect: "linearizable" }, 10)).size).toBeGreaterThan(2);
+});
+
+test("a workload is not drawn if the isolation level permits what it finds", async () => {
+  const tests = drawMany(await requireDatabase("postgres"), { isolation: "read-committed", nemesis: "none" }, 60);
+  const workloads = new Set(tests.map(({ test: { workload } }) => workload.name));
+  expect(workloads).toContain("list-append");
+  expect(workloads).not.toContain("bank");
+});
+
+test.each([
+  [await defineStore({ promises: { underFaults: false } }), { nemesis: "kill" }, "say what to check with --expect"],
+  [await defineStore({ campaign: { set: { cache: [1] } } }), {}, 'invalid value for --set: "cache=1"'],
+  [REFERENCE_SOURCE, { workload: "bank", "set workload.keys": "3" }, "workload.keys=3"],
+  [await defineStore({}), { nemesis: "fire" }, 'invalid value for --nemesis: "fire"'],
+])("options that allow no test are reported: %#", (source, given, problem) => {
+  expect(drawTest(source, given, 1)).toEqual({ ok: false, problems: [expect.stringContaining(problem)] });
+});
+
+test("--nemesis all has every fault that the cluster supports and that keeps the promises", async () => {
+  const { test: all, schedule } = resolveTest(await defineStore({ campaign: { withFaults: ["wipe"] } }), {
+    nemesis: "all",
+  });
+  expect(all.nemesis.faults).toEqual(expect.arrayContaining(["partition", "kill", "pause", "rolling", "wipe"]));
+  expect(all.nemesis.faults).not.toContain("damage");
+  expect(all.nemesis.faults).not.toContain("slow-close");
+  expect(new Set(schedule.faults.map(({ fault }) => fault.f))).toEqual(new Set(all.nemesis.faults));
+  // Also where the network has only some ways to cut a link.
+  const simulated = resolveTest(REFERENCE_SOURCE, { nemesis: "all", mode: "raft", simulate: true });
+  expect(simulated.test.nemesis.faults).toContain("partition");
+  const single = resolveTest(REFERENCE_SOURCE, { nemesis: "all", nodes: "1", simulate: true });
+  expect(single.test.nemesis.faults).not.toContain("partition");
+  // Without anti-entropy, replicas converge only if no message is lost.
+  const gossip = resolveTest(REFERENCE_SOURCE, { nemesis: "all", mode: "gossip", simulate: true });
+  expect(gossip.test.nemesis.faults).toEqual(["pause", "delay"]);
+});
+
+test("a run counts its faults, restarts and changes of the leader", async () => {
+  const faults = "at 1s kill leader for 2s; at 4s kill leader for 2s; at 7s pause n1 for 10ms";
+  const flags = { simulate: true, mode: "raft", nodes: "3", rate: "20", timeLimit: "8", seed: "1", faults };
+  const judged = await runTest(resolveTest(REFERENCE_SOURCE, flags), { out: null });
+  expect(summarizeOutcome(judged).exercised).toMatchObject({
+    workloads: { register: 1 },
+    nodes: { 3: 1 },
+    faults: { kill: 2, pause: 1 },
+    restarts: 2,
+    leaderChanges: 2,
+  });
+});
+
+test("replicas that nothing repairs are not expected to converge after lost messages", () => {
+  const claimsOf = (repair: string, nemesis: string) =>
+    resolveTest(REFERENCE_SOURCE, { mode: "quorum", set: { "read-repair": repair }, nemesis }).test.claims;
+  expect(claimsOf("off", "partition")).toEqual(["consistency"]);
+  expect(claimsOf("off", "pause")).toContain("converges");
+  expect(claimsOf("on", "partition")).toContain("converges");
+});
+
+test("only kinds of faults that were drawn may stay without an effect", () => {
+  const allows = (given: Setting): readonly boolean[] =>
+    Array.from({ length: 20 }, (_, seed) => {
+      const drawn = drawTest(REFERENCE_SOURCE, { simulate: "", mode: "raft", ...given }, seed);
+      return drawn.ok && drawn.value.planned.test.nemesis.allowIdleKinds === true;
+    });
+  expect(allows({})).toContain(true);
+  expect(allows({ nemesis: "kill,delay" })).not.toContain(true);
+});
+
+test.each([
+  ["at 1s pause n2 for 100ms; at 1s delay n2 > n3 latency=5ms for 100ms", "valid"],
+  ["at 1s delay n2 > n3 latency=5ms for 100ms", "unknown"],
+])("--allow-idle-kinds still requires a fault with an effect: %s", async (faults, status) => {
+  // Followers send nothing to each other.
+  const flags = { simulate: true, nodes: "3", rate: "50", timeLimit: "2", seed: "1", faults };
+  const judge = async (more: object): Promise<string> => {
+    const planned = resolveTest(REFERENCE_SOURCE, flags);
+    const nemesis = { ...planned.test.nemesis, ...more };
+    return (await runTest({ ...planned, test: { ...planned.test, nemesis } }, { out: null })).verdict.status;
+  };
+  expect([await judge({}), await judge({ allowIdleKinds: true })]).toEqual(["unknown", status]);
+});
+
+test("a run in which faults left no time for operations is unknown, but the database has recovered", async () => {
+  const faults = "at 10ms kill n1 for 3s";
+  const flags = { simulate: true, nodes: "1", rate: "200", timeLimit: "3.01", seed: "1", faults };
+  const judged = await runTest(resolveTest(REFERENCE_SOURCE, flags), { out: null });
+  const because = expect.stringContaining("before the final phase");
+  expect(summarizeOutcome(judged)).toMatchObject({ status: "unknown", because, stall: null });
+});
+
+test("no fault is drawn that holds a message until its tombstone is collected", () => {
+  const given = { simulate: "", mode: "quorum", "set versioning": "vector-clock" };
+  expect([...kindsOf(drawMany(REFERENCE_SOURCE, { ...given, "set tombstone-gc": "5000" }, 20))]).toContain("partition");
+  const kinds = [...kindsOf(drawMany(REFERENCE_SOURCE, { ...given, "set tombstone-gc": "150" }, 20))];
+  expect(kinds).toContain("kill");
+  for (const kind of ["partition", "pause", "delay"]) expect(kinds).not.toContain(kind);
+});

@@ -1,0 +1,79 @@
+/** Shrinks tests of planted bugs. They are simulated, so that the results are deterministic. */
+
+import { expect, test } from "vitest";
+import { type PlannedTest, restoreTest } from "../../src/config/plan.js";
+import { runTest } from "../../src/config/run-test.js";
+import { refutesAny, refutedClaims, reproduceInSimulation } from "../../src/batch/shrink/shrink-run.js";
+import { shrinkTest, type ShrunkTest } from "../../src/batch/shrink/shrink.js";
+import { planReference } from "../config/plan-test.js";
+
+const neverAborted = new AbortController().signal;
+
+interface ShrinkResult {
+  readonly original: PlannedTest;
+  readonly found: ShrunkTest;
+  readonly refuted: readonly string[];
+}
+
+async function shrink(flags: object): Promise<ShrinkResult> {
+  const common = { timeLimit: "3", nemesisInterval: "1", nodes: "5", simulate: true, allowVacuous: true };
+  const original = planReference({ ...common, ...flags });
+  const { verdict } = await runTest(original, { out: null });
+  const refuted = refutedClaims(verdict);
+  expect(refuted).toContain("linearizable");
+  const reproduce = reproduceInSimulation(refuted, 4, neverAborted);
+  const found = await shrinkTest({
+    plannedTest: original,
+    reproduce,
+    signal: neverAborted,
+    onCandidate: () => undefined,
+  });
+  if (found === null) throw new Error("the original test does not reproduce the violation");
+  const { plannedTest, seed } = found;
+  const again = await runTest({ ...plannedTest, test: { ...plannedTest.test, seed } }, { out: null });
+  expect(refutesAny(again.verdict, refuted)).toBe(true);
+  return { original, found, refuted };
+}
+
+test("a missing write-back is reproduced without faults, and with fewer nodes, clients and keys", async () => {
+  const { original, found } = await shrink({
+    mode: "abd",
+    bug: "abd-no-write-back",
+    set: { "workload.ops-per-key": 100_000 },
+    replicationDelay: "0..60",
+    nemesis: "kill,partition",
+    seed: "1",
+  });
+  const { test: shrunk, schedule } = found.plannedTest;
+  expect(original.schedule.faults.length).toBeGreaterThan(2);
+  expect(schedule.faults).toEqual([]);
+  expect([shrunk.nodes.length < 5, shrunk.nodes.length > 1]).toEqual([true, true]);
+  expect(shrunk.concurrency).toBeLessThan(original.test.concurrency);
+  expect(shrunk.rate).toBeLessThan(500);
+  expect(shrunk.timeLimitMs).toBeLessThan(3000);
+  expect(found.isSmallest).toBe(true);
+});
+
+test("a write without a version query needs a partition, which is kept on the remaining nodes", async () => {
+  const { original, found, refuted } = await shrink({
+    mode: "abd",
+    bug: "abd-no-query",
+    nemesis: "partition",
+    seed: "1",
+  });
+  const { test: shrunk, schedule } = found.plannedTest;
+  expect(schedule.faults.length).toBeGreaterThan(0);
+  expect(schedule.faults.length).toBeLessThanOrEqual(original.schedule.faults.length);
+  for (const { fault } of schedule.faults) expect(fault.f).toBe("partition");
+  expect(shrunk.nodes.length).toBeLessThan(5);
+  for (const { fault } of schedule.faults)
+    if (fault.f === "partition" && fault.grudge !== "isolate-leader")
+      for (const [receiver, senders] of Object.entries(fault.grudge))
+        for (const node of [receiver, ...senders]) expect([...shrunk.nodes, "clients"]).toContain(node);
+  // Without the partition or without the bug, there is no violation.
+  const { loaded } = found.plannedTest;
+  const withoutBug = restoreTest({ ...loaded, options: { ...loaded.options, bug: undefined } }, found.plannedTest);
+  if (!withoutBug.ok) throw new Error(withoutBug.problems.join("; "));
+  for (const control of [{ ...found.plannedTest, schedule: { format: 1, faults: [] } as const }, withoutBug.value])
+    expect(await reproduceInSimulation(refuted, 4, neverAborted)(control)).toBeNull();
+});

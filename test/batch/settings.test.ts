@@ -1,0 +1,131 @@
+import { describe, expect, test } from "vitest";
+import {
+  formatSetting,
+  combineSettings,
+  formatSettingShort,
+  parseValues,
+  formatArguments,
+  readAxes,
+  toOptions,
+} from "../../src/batch/sweep/settings.js";
+import {
+  type FinishedTask,
+  type SweepPlan,
+  formatTaskCommand,
+  remainingTasks,
+} from "../../src/batch/sweep/sweep-plan.js";
+
+describe("values of a flag", () => {
+  test("values are single values or ranges, and + stands for a comma within a value", () => {
+    expect(parseValues("1..4", false)).toEqual(["1", "2", "3", "4"]);
+    expect(parseValues("100..350/100,max", false)).toEqual(["100", "200", "300", "max"]);
+    expect(parseValues("none,partition,partition+kill", false)).toEqual(["none", "partition", "partition,kill"]);
+    expect(parseValues("2, 2..3", false)).toEqual(["2", "3"]);
+  });
+
+  test("ranges are not expanded for flags whose values are ranges", () => {
+    expect(parseValues("0..10,0.5..100", true)).toEqual(["0..10", "0.5..100"]);
+  });
+
+  test("invalid values are reported", () => {
+    for (const [text, why] of [
+      ["5..1", "expected ascending numbers"],
+      ["1..9/0", "a step of at least 1"],
+      ["1..", "expected whole numbers"],
+      ["0.5..2", "expected whole numbers"],
+      ["1,,2", "empty value"],
+      ["0..1000000", "expected at most 10000"],
+    ] as const) {
+      const values = parseValues(text, false);
+      expect("problem" in values ? values.problem : values, text).toContain(why);
+    }
+  });
+});
+
+test("settings are all combinations of values, and the first flag varies slowest", () => {
+  const settings = combineSettings([
+    { flag: "nemesis", values: ["none", "partition,kill"] },
+    { flag: "readQuorum", values: ["1", "2"] },
+  ]);
+  expect(settings.map(formatSetting)).toEqual([
+    "nemesis none, read-quorum 1",
+    "nemesis none, read-quorum 2",
+    "nemesis partition,kill, read-quorum 1",
+    "nemesis partition,kill, read-quorum 2",
+  ]);
+  expect(settings.map(formatSettingShort)).toEqual([
+    "R=1 no faults",
+    "R=2 no faults",
+    "R=1 partition+kill",
+    "R=2 partition+kill",
+  ]);
+  expect(combineSettings([])).toEqual([{}]);
+});
+
+test("a flag with an empty value is a switch", () => {
+  expect(toOptions({ nodes: "3", simulate: "", "set read-repair": "off", nemesis: "none" })).toEqual({
+    nodes: "3",
+    simulate: true,
+    set: { "read-repair": "off" },
+    nemesis: "none",
+  });
+});
+
+test("a flag that can be given several times has a setting for each combination of its values", () => {
+  const { axes, fixed } = readAxes({ set: ["kill.signals=SIGKILL+SIGTERM,SIGKILL", "starve.share=0.2..0.5"] }, []);
+  expect(axes).toEqual([{ flag: "set kill.signals", values: ["SIGKILL,SIGTERM", "SIGKILL"] }]);
+  const setting = { "set kill.signals": "SIGKILL", ...fixed };
+  expect(toOptions(setting)).toEqual({ set: { "kill.signals": "SIGKILL", "starve.share": "0.2..0.5" } });
+  expect(formatArguments(setting)).toBe("--set kill.signals=SIGKILL --set starve.share=0.2..0.5");
+});
+
+test("a setting of a database takes ranges and lists, and other values stay as they are", () => {
+  const problems: string[] = [];
+  expect(readAxes({ db: "store.yaml", set: ["W=1..2,5", "DIR=../a", "OPTS=-Dx=1 -v"] }, problems)).toEqual({
+    axes: [{ flag: "set W", values: ["1", "2", "5"] }],
+    fixed: { db: "store.yaml", "set DIR": "../a", "set OPTS": "-Dx=1 -v" },
+  });
+  readAxes({ db: "store.yaml", set: ["W=5..1"] }, problems);
+  expect(problems).toEqual([expect.stringContaining("ascending")]);
+});
+
+const plan: SweepPlan = {
+  format: 1,
+  id: "x",
+  version: "0",
+  startedAt: "",
+  command: "",
+  fixed: { mode: "leader", "set read-repair": "off" },
+  axes: ["writeQuorum"],
+  settings: [{ writeQuorum: "1" }, { writeQuorum: "2" }],
+  repeat: 2,
+  seed: 7,
+};
+
+test("a resumed sweep runs unfinished and failed tasks", () => {
+  expect(remainingTasks(plan, [])).toEqual([
+    { setting: 0, repeat: 0 },
+    { setting: 1, repeat: 0 },
+    { setting: 0, repeat: 1 },
+    { setting: 1, repeat: 1 },
+  ]);
+  const done: readonly FinishedTask[] = [
+    { setting: 0, repeat: 0, dir: "a", tookMs: 1, result: {} },
+    { setting: 1, repeat: 0, dir: null, tookMs: 1, result: null, error: "no" },
+    { setting: 1, repeat: 1, dir: null, tookMs: 1, result: {} },
+  ];
+  expect(remainingTasks(plan, done)).toEqual([
+    { setting: 1, repeat: 0 },
+    { setting: 0, repeat: 1 },
+  ]);
+});
+
+test("the runs of a sweep are those of kvtest run, with the same seeds for every setting", () => {
+  const commandOf = (setting: number) => formatTaskCommand(plan, { setting, repeat: 1 });
+  expect(commandOf(1)).toBe(
+    "npx kvtest run --db reference --mode leader --write-quorum 2 --seed 8 --set read-repair=off",
+  );
+  expect(commandOf(0)).toBe(
+    "npx kvtest run --db reference --mode leader --write-quorum 1 --seed 8 --set read-repair=off",
+  );
+});

@@ -1,0 +1,71 @@
+import { execFileSync, spawn } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { withWorkers } from "../../src/batch/worker-pool.js";
+import { listProcesses, repoRoot, until } from "../cli/kvtest.js";
+import { planReference } from "../config/plan-test.js";
+
+let label: string;
+beforeEach(() => {
+  label = mkdtempSync(join(tmpdir(), "kvtest-pool-"));
+});
+afterEach(() => rmSync(label, { recursive: true }));
+
+const WEAK = { simulate: true, readFrom: "any", writeQuorum: "0", nemesis: "partition", allowVacuous: true };
+const job = (seed: number, timeLimit = "1") => ({ test: planReference({ ...WEAK, timeLimit }, seed), kept: null });
+
+/** The process ids of the workers, without the guardian. */
+const listWorkers = (): readonly number[] =>
+  listProcesses(label)
+    .filter((line) => line.includes("batch/worker.js"))
+    .map((line) => Number(line.trim().split(" ")[0]));
+
+test("a seed gives the same result regardless of earlier runs of the worker", async () => {
+  await withWorkers({ label, signal: new AbortController().signal }, async (run) => {
+    const results = [];
+    for (const seed of [1, 2, 1]) results.push(await run(job(seed, "4"), "outcome"));
+    const [first, other, again] = results.map((reply) => reply?.result ?? reply);
+    expect(first).toMatchObject({ status: "invalid", violations: [{ checker: "linearizable" }] });
+    expect(again).toEqual(first);
+    expect(other).not.toEqual(first);
+    expect(listWorkers()).toHaveLength(1);
+  });
+  expect(listProcesses(label)).toEqual([]);
+});
+
+test("if a worker dies, its run fails, and another worker continues with the next run", async () => {
+  const stop = new AbortController();
+  await withWorkers({ label, signal: stop.signal }, async (run) => {
+    const lost = run(job(1, "10000"), "outcome");
+    const [pid = 0] = await until("a worker has started", listWorkers, (found) => found.length === 1);
+    process.kill(pid, "SIGKILL");
+    expect(await lost).toMatchObject({ result: null, error: "the worker process ended: SIGKILL" });
+    expect(await run(job(2), "outcome")).toMatchObject({ result: expect.any(Object), error: null });
+    const running = run(job(3, "10000"), "outcome");
+    stop.abort();
+    expect(await Promise.all([running, run(job(4), "outcome")])).toEqual([null, null]);
+  });
+  expect(listProcesses(label)).toEqual([]);
+});
+
+test("workers end when the harness is killed", async () => {
+  const endless = { ...WEAK, timeLimit: "10000", nemesis: "none" };
+  const program = `
+    const jiti = (await import("jiti")).createJiti(process.cwd());
+    const { requireDatabase } = await jiti.import("./src/config/load.ts");
+    const { requirePlan, withOptions } = await jiti.import("./src/config/plan.ts");
+    const { withWorkers } = await jiti.import("./src/batch/worker-pool.ts");
+    const test = requirePlan(withOptions(await requireDatabase(), ${JSON.stringify(endless)}));
+    const { signal } = new AbortController();
+    await withWorkers({ label: process.argv[1], signal }, (run) => run({ test, kept: null }, "outcome"));`;
+  const harness = spawn(process.execPath, ["--input-type=module", "--eval", program, label], { cwd: repoRoot });
+  await until("a worker has started", listWorkers, (found) => found.length === 1);
+  execFileSync("kill", ["-9", String(harness.pid)]);
+  await until(
+    "nothing is left",
+    () => listProcesses(label),
+    (left) => left.length === 0,
+  );
+});

@@ -1,0 +1,67 @@
+/** How the errors of a database client become completions. */
+
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { AdapterClient } from "../../src/database/adapter-client.js";
+import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
+import type { Invocation } from "../../src/workload/generator.js";
+import { microOpMapping } from "../../src/workload/micro-ops.js";
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] }));
+afterEach(() => void vi.useRealTimers());
+
+async function run(client: DatabaseClient, f: string, value: Invocation["value"]): Promise<string> {
+  const mapping = f === "txn" ? microOpMapping : null;
+  const adapter = new AdapterClient({ home: "n1", open: () => client, timeoutMs: 1000, mapping, onUncaught() {} });
+  const completion = adapter.invoke({ process: 0, f, key: "k", value, time: 0 });
+  await vi.runAllTimersAsync();
+  const { type, error } = await completion;
+  return `${type} ${error?.split(":")[0]}`;
+}
+
+const silence = () => new Promise<never>(() => undefined);
+const rejectWith = (fields: object) => () => Promise.reject(Object.assign(new Error("no"), fields));
+const refuse = () => Promise.reject(new DefiniteError("not-leader", "no"));
+
+test.each<[string, string, string, () => Promise<never>]>([
+  ["a definite error", "fail", "not-leader", refuse],
+  ["silence", "info", "timeout", silence],
+  ["a reset", "info", "reset", rejectWith({ code: "ECONNRESET" })],
+  ["a broken pipe", "info", "reset", rejectWith({ code: "EPIPE" })],
+  ["a refused connection, which may not be the first", "info", "reset", rejectWith({ code: "ECONNREFUSED" })],
+  ["an error that only looks definite", "info", "crash", rejectWith({ error: "conflict" })],
+  ["a refusal after the timeout", "info", "timeout", () => new Promise((done) => setTimeout(done, 1001)).then(refuse)],
+])("after %s, writes end with %s and reads fail, with the error %s", async (_, type, error, method) => {
+  const client = { read: method, write: method, cas: method, transact: method, appendToLog: method };
+  const locks = { acquireLock: method, releaseLock: method };
+  const read = ["r", "k", null];
+  for (const [f, value] of [
+    ["write", 1],
+    ["cas", [1, 2]],
+    ["txn", [read, ["w", "k", 1]]],
+    ["send", 1],
+    ["acquire", { owner: 1, leaseMs: 1 }],
+    ["release", { owner: 1 }],
+  ] as const)
+    expect(await run({ ...client, ...locks }, f, value), f).toBe(`${type} ${error}`);
+  expect(await run(client, "read", null)).toBe(`fail ${error}`);
+  expect(await run(client, "txn", [read])).toBe(`fail ${error}`);
+});
+
+test.each([
+  ["fails", rejectWith({})],
+  ["never ends", silence],
+])("a write is not sent, and fails, if connecting %s", async (_, connect) => {
+  const written: string[] = [];
+  expect(await run({ connect, write: async (key) => void written.push(key) }, "write", 1)).toBe("fail unreachable");
+  expect(written).toEqual([]);
+});
+
+test("a transaction with a malformed result may have been committed", async () => {
+  expect(await run({ transact: async () => [] }, "txn", [["w", "k", 1]])).toBe("info crash");
+});
+
+test("a client whose operation timed out is closed, so that a late reply answers no other operation", async () => {
+  let closed = 0;
+  await run({ write: silence, close: () => void closed++ }, "write", 1);
+  expect(closed).toBe(1);
+});

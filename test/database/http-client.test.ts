@@ -1,0 +1,120 @@
+import { expect, test } from "vitest";
+import type { Exchange } from "../../src/core/client.js";
+import { formatExchange } from "../../src/core/exchange-text.js";
+import { DefiniteError } from "../../src/database/definition.js";
+import { createHttpClient } from "../../src/database/http/http-client.js";
+import type { HttpRequest } from "../../src/database/http/http-template.js";
+import { type Reply, serve } from "./http-store.js";
+
+const options = { signal: new AbortController().signal };
+const PLAIN = { path: "/{key}" };
+
+test.each<[HttpRequest, string]>([
+  [PLAIN, "PUT /a%26b application/json 5"],
+  [{ ...PLAIN, body: '{"value":"{value}"}' }, 'PUT /a%26b application/json {"value":"5"}'],
+  [{ path: "/", body: '{"k":{key},"v":{value}}' }, 'PUT / application/json {"k":"a&b","v":5}'],
+  [{ method: "post", path: "/", body: '{"{key}":"{value}"}' }, 'POST / application/json {"a&b":"5"}'],
+  [{ path: "/", body: "k={key}&v={value}" }, "PUT / application/x-www-form-urlencoded k=a%26b&v=5"],
+  [{ path: "/", body: "SET {key} {value}" }, "PUT / text/plain SET a&b 5"],
+  [{ method: "GET", path: "/set?k={key}&v={value}" }, "GET /set?k=a%26b&v=5"],
+  [{ path: "/", headers: { "X-Key": "{key}", "Content-Type": "text/plain" } }, "PUT / text/plain a&b 5"],
+])("the write %j is sent as %s", async (write, sent) => {
+  const seen: string[] = [];
+  const at = await serve(({ method, path, headers, body }) => {
+    seen.push([method, path, headers["content-type"], headers["x-key"], body].filter(Boolean).join(" "));
+    return [200];
+  });
+  await createHttpClient({ read: PLAIN, write }, at).write("a&b", 5, options);
+  expect(seen).toEqual([sent]);
+});
+
+const VALUE = { value: "/value" };
+
+test.each<[Partial<HttpRequest>, Reply, number | null | "error"]>([
+  [{}, [200, "5"], 5],
+  [{}, [200, '"5"'], 5],
+  [{}, [200, "0"], 0],
+  [{}, [200, ""], null],
+  [{}, [404, "<html>"], null],
+  [VALUE, [200, { value: "5", error: "" }], 5],
+  [VALUE, [200, { value: "" }], null],
+  [VALUE, [200, { value: null }], null],
+  [VALUE, [200, { found: false, value: 0 }], null],
+  [VALUE, [200, { message: "not the leader" }], "error"],
+  [VALUE, [200, { value: null, error: "no quorum" }], "error"],
+  [VALUE, [200, { found: false, error: "no quorum" }], "error"],
+  [VALUE, [503, { found: false }], "error"],
+  [{ value: "/{key}" }, [200, { k: "5" }], 5],
+  [{ value: "/data/{key}" }, [200, { data: { other: 1 } }], null],
+  [{ value: "/data/{key}" }, [200, { message: "starting" }], "error"],
+  [{ value: "/{key}" }, [200, { error: "not the leader" }], "error"],
+  [{ value: "/values/0" }, [200, { values: [5] }], 5],
+  [{ value: "{key} = {value}" }, [200, "k = 5\n"], 5],
+  [{ ...VALUE, absent: [{ "/value": null }] }, [200, { key: "k" }], null],
+  [{ ...VALUE, absent: [{ "/value": null }] }, [500, { key: "k" }], "error"],
+  [{ absent: [{ status: 500, text: "no such key" }] }, [500, "no such key"], null],
+  [{ absent: [{ status: 500, text: "no such key" }] }, [500, "no quorum"], "error"],
+  [{ ...VALUE, absent: ["not found"] }, [200, { error: "key not found" }], null],
+])("with %j the reply %j to a read means %j", async (read, reply, meaning) => {
+  const client = createHttpClient({ read: { ...PLAIN, ...read }, write: PLAIN }, await serve(() => reply));
+  expect(await client.read("k", options).catch(() => "error")).toBe(meaning);
+});
+
+test.each<[Partial<HttpRequest>, Reply, "ok" | "fail" | "info"]>([
+  [{}, [204], "ok"],
+  [{}, [200, { success: true, error: null }], "ok"],
+  [{}, [200, { success: false }], "info"],
+  [{}, [200, { status: "quorum_failed" }], "info"],
+  [{}, [200, "ERR not the leader"], "info"],
+  [{}, [503, "no quorum"], "info"],
+  [{}, [403], "info"],
+  [{}, [303, "", { location: "/k" }], "info"],
+  [{ ok: [{ "/result": "stored" }] }, [200, { result: "queued" }], "info"],
+  [{ notDone: [{ status: 503, text: "read-only" }] }, [503, "read-only"], "fail"],
+  [{ notDone: [{ status: 503, text: "read-only" }] }, [503, "no quorum"], "info"],
+  [{}, [307, "", { location: "http://elsewhere.invalid/k" }], "fail"],
+  [{}, [307, "", { location: "/k" }], "fail"],
+])("with %j the reply %j to a write means %s", async (write, reply, meaning) => {
+  const client = createHttpClient({ read: PLAIN, write: { ...PLAIN, ...write } }, await serve(() => reply));
+  const outcome = await client.write("k", 1, options).then(
+    () => "ok",
+    (error: unknown) => (error instanceof DefiniteError ? "fail" : "info"),
+  );
+  expect(outcome).toBe(meaning);
+});
+
+test("a redirect repeats the request on the leader, and both requests are reported", async () => {
+  const leader = await serve(({ body }) => [200, `stored ${body}`], "main");
+  const follower = await serve(() => [302, "", { location: "http://main:8000/status" }]);
+  const exchanges: Exchange[] = [];
+  const client = createHttpClient({ read: PLAIN, write: PLAIN }, follower, (url) =>
+    url.hostname === "main" ? leader : null,
+  );
+  await client.write("k", 1, { ...options, onExchange: (exchange) => void exchanges.push(exchange) });
+  expect(exchanges.flatMap(formatExchange)).toEqual([
+    "n1 < PUT /k 1",
+    "n1 > 302",
+    "main < PUT /k 1",
+    "main > 200 stored 1",
+  ]);
+});
+
+test("a string that another client wrote stays a string, although it looks like a number", async () => {
+  const [template, at] = [{ read: PLAIN, write: PLAIN }, await serve(() => [200, '"5"'])];
+  await createHttpClient(template, at).write("k", "5", options);
+  expect(await createHttpClient(template, at).read("k", options)).toBe("5");
+});
+
+test("a huge or deeply nested reply is an error of its operation, and a long value is shortened", async () => {
+  const bodies: { readonly [path: string]: string } = {
+    "/huge": "1".repeat(3 * 2 ** 20),
+    "/deep": "[".repeat(200_000) + "]".repeat(200_000),
+    "/long": JSON.stringify("x".repeat(500_000)),
+  };
+  const template = { read: PLAIN, write: PLAIN, dump: { path: "/deep" } };
+  const client = createHttpClient(template, await serve(({ path }) => [200, bodies[path]]));
+  await expect(client.read("huge", options)).rejects.toThrow("the reply is larger than 1 MiB");
+  await expect(client.read("deep", options)).rejects.toThrow("nested more than 100 levels");
+  await expect(client.dump?.({ ...options, prefix: "" })).rejects.toThrow("nested more than 100 levels");
+  expect(await client.read("long", options)).toMatch(/^"x{119}\.\.\. \(500002 characters\)$/);
+});

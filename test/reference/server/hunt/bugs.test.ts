@@ -1,0 +1,86 @@
+/** Simulations detect the planted bugs, and the same clusters without the bugs are valid. */
+
+import { describe, expect, test } from "vitest";
+import { pairEvents } from "../../../../checker/index.js";
+import { huntBug, createBugHunt, huntWithSeed, withoutBug } from "./hunt.js";
+import { isSoakRun } from "../../../rounds.js";
+import { PLANTED_BUGS } from "../../../../src/reference/server/protocol/planted-bugs.js";
+
+const SEEDS_MAX = 2000;
+/** Number of seeds for each cluster without its bug. */
+const CLEAN_SEEDS = isSoakRun ? 30 : 1;
+
+const HUNTS = PLANTED_BUGS.map((bug) => ({ name: bug.name, hunt: createBugHunt(bug) }));
+
+/** The first seeds that detect a bug, unless it is seed 1, to save half a minute of searching. Soak runs search. */
+const FIRST_SEEDS: { readonly [bug: string]: number } = {
+  "abd-ack-before-fsync": 518,
+  "abd-late-reply-counted": 13,
+  "abd-no-query": 35,
+  "abd-no-tie-break": 12,
+  "abd-no-write-back": 13,
+  "gossip-ack-before-fsync": 37,
+  "leader-ack-before-fsync": 6,
+  "leader-ack-before-quorum": 8,
+  "leader-cas-not-atomic": 3,
+  "leader-compaction-loses-last-key": 19,
+  "leader-compaction-loses-vote": 54,
+  "leader-no-election-restriction": 9,
+  "leader-no-fencing": 17,
+  "leader-no-read-index": 5,
+  "leader-no-version-check": 2,
+  "leader-restart-no-resend": 6,
+  "leader-snapshot-loses-last": 2,
+  "leader-vote-not-durable": 261,
+  "quorum-ack-before-fsync": 78,
+  "quorum-ack-before-quorum": 6,
+  "quorum-cas-stale-read": 40,
+  "quorum-dot-reused": 40,
+  "quorum-hint-deleted-before-ack": 4,
+  "quorum-read-ignores-replies": 2,
+  "quorum-read-repair-overwrites": 62,
+  "quorum-tombstone-collected-early": 14,
+  "quorum-transfer-dropped-before-ack": 95,
+  "quorum-write-forwarded-twice": 3,
+  "quorum-write-quorum-off-by-one": 2,
+  "raft-ack-before-fsync": 35,
+  "raft-ack-before-quorum": 15,
+  "raft-commits-earlier-term": 114,
+  "raft-config-before-own-term": 1123,
+  "raft-config-not-logged": 22,
+  "raft-conflict-not-truncated": 15,
+  "raft-lease-unbounded": 263,
+  "raft-no-election-restriction": 2,
+  "raft-no-log-matching": 3,
+  "raft-no-read-index": 12,
+  "raft-read-before-own-term": 36,
+  "raft-retry-applied-twice": 26,
+  "raft-snapshot-drops-sessions": 16,
+  "raft-term-not-durable": 1348,
+  "raft-vote-not-durable": 45,
+  "sequencer-ack-before-quorum": 4,
+  "sequencer-read-without-waiting": 6,
+  "sequencer-retry-ordered-twice": 29,
+};
+
+describe.each(HUNTS)("$name", ({ name, hunt }) => {
+  const firstSeed = FIRST_SEEDS[name] ?? 1;
+
+  test(`is detected within ${SEEDS_MAX} seeds, with a witness`, async () => {
+    const found = await huntBug(hunt, SEEDS_MAX, isSoakRun ? 1 : firstSeed);
+    expect(found?.verdict.witness.length).toBeGreaterThan(0);
+    if (found?.seed !== firstSeed) console.log(`update FIRST_SEEDS: "${name}": ${found?.seed},`);
+  });
+
+  test("the same cluster without it is valid for the same seed, with successful operations and faults", async () => {
+    const control = withoutBug(hunt);
+    for (let seed = firstSeed; seed < firstSeed + CLEAN_SEEDS; seed++) {
+      const { verdict, events } = await huntWithSeed(control, seed);
+      expect(verdict.status, `seed ${seed}: ${verdict.because}`).not.toBe("invalid");
+      const { operations, faults } = pairEvents(events);
+      const successful = operations.filter(({ type }) => type === "ok").map(({ f }) => f);
+      expect(successful, `seed ${seed}`).toEqual(expect.arrayContaining(["read", "write"]));
+      if (control.simulation.faults !== "none") expect(faults.length, `seed ${seed}`).toBeGreaterThan(4);
+    }
+  });
+});

@@ -1,0 +1,49 @@
+import { expect, test } from "vitest";
+import { runTest } from "../../../../src/config/run-test.js";
+import { toOptions } from "../../../../src/batch/sweep/settings.js";
+import {
+  type MatrixFault,
+  PROPERTIES,
+  type MatrixProperty,
+  type MatrixRowSpec,
+} from "../../../../src/reference/modes/claims.js";
+import { planReference } from "../../../config/plan-test.js";
+import { evaluateProperties } from "./outcome.js";
+import { isClaimed, COMMON_FLAGS, MATRIX_ROWS, toSetting } from "./rows.js";
+
+const SEEDS_MAX = 30;
+
+async function findViolations(
+  row: MatrixRowSpec,
+  fault: MatrixFault,
+  seed: number,
+): Promise<readonly MatrixProperty[]> {
+  const flags = { ...COMMON_FLAGS, timeLimit: "2", ...toSetting(row, fault) };
+  const planned = planReference({ ...toOptions(flags), simulate: true, allowVacuous: true }, seed);
+  const { history, verdict } = await runTest(planned, { out: null });
+  const findings = evaluateProperties(history, verdict);
+  return PROPERTIES.filter((property) => findings[property].status === "invalid");
+}
+
+/** Properties that are not claimed, and the fault under which their violation is most likely. */
+const UNCLAIMED: { readonly [row: string]: readonly [MatrixFault, readonly MatrixProperty[]] } = {
+  "quorum, R = W = 2, last write wins": ["none", ["session"]],
+  "quorum, 2 replicas of 3, sloppy, hinted handoff, anti-entropy": ["partition", ["session"]],
+  "gossip, no versions": ["partition", ["survives"]],
+  "gossip, counters": ["partition", ["survives"]],
+  "leader, naive failover, asynchronous": ["kill", PROPERTIES],
+};
+
+test.each(Object.entries(UNCLAIMED))(
+  "%s: simulated runs violate the unclaimed properties, but no claimed one",
+  async (name, [fault, unclaimed]) => {
+    const row = MATRIX_ROWS.find((one) => one.name === name)!;
+    const violated = new Set<MatrixProperty>();
+    let seed = 1;
+    for (; seed <= SEEDS_MAX && !unclaimed.every((property) => violated.has(property)); seed++) {
+      for (const property of await findViolations(row, fault, seed)) violated.add(property);
+    }
+    expect([...violated], `in ${seed - 1} seeds under ${fault}`).toEqual(expect.arrayContaining([...unclaimed]));
+    expect([...violated].filter((property) => isClaimed(row, property, fault))).toEqual([]);
+  },
+);

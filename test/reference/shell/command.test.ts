@@ -1,0 +1,58 @@
+import { expect, test } from "vitest";
+import { parseCommand } from "../../../src/reference/shell/command.js";
+import { completeLine } from "../../../src/reference/shell/complete.js";
+import { formatStates } from "../../../src/reference/shell/session.js";
+
+const NODES = ["n1", "n2", "n3"];
+const commandOf = (line: string): unknown => {
+  const parsed = parseCommand(line, NODES);
+  return parsed.ok ? parsed.command : parsed.problem;
+};
+
+test("values are parsed as JSON if possible, and are plain text otherwise", () => {
+  expect(commandOf("put x 1")).toEqual({ kind: "put", key: "x", value: 1 });
+  expect(commandOf('put x {"a": [1, 2]}')).toEqual({ kind: "put", key: "x", value: { a: [1, 2] } });
+  expect(commandOf("put x hello there")).toEqual({ kind: "put", key: "x", value: "hello there" });
+  expect(commandOf('cas x {"a": 1} "two words"')).toEqual({ kind: "cas", key: "x", from: { a: 1 }, to: "two words" });
+});
+
+test("nodes that a partition does not name form a separate group", () => {
+  expect(commandOf("partition n1,n2 | n3")).toEqual({ kind: "partition", groups: [["n1", "n2"], ["n3"]] });
+  expect(commandOf("partition n1")).toEqual({ kind: "partition", groups: [["n1"], ["n2", "n3"]] });
+  expect(commandOf("partition n1 | n2")).toEqual({ kind: "partition", groups: [["n1"], ["n2"], ["n3"]] });
+});
+
+test("empty lines and comments are ignored", () => {
+  for (const line of ["", "   ", "# put x 1"]) expect(commandOf(line)).toEqual({ kind: "nothing" });
+});
+
+test("invalid lines are explained", () => {
+  expect(commandOf("gte x")).toMatch(/^gte: unknown command \(expected one of get, /);
+  expect(commandOf("get")).toBe("expected: get k");
+  expect(commandOf("get x y")).toBe("expected: get k");
+  expect(commandOf("cas x 1")).toBe("expected: cas k a b");
+  expect(commandOf("kill n9")).toBe("n9: unknown node (expected one of n1, n2, n3)");
+  expect(commandOf("partition n1 | n1")).toBe("a node can be in one group only");
+  expect(commandOf("partition n1,n2,n3")).toMatch(/^this cuts no link/);
+  expect(commandOf("delay soon")).toBe("expected: delay ms");
+  expect(commandOf("constructor")).toMatch(/^constructor: unknown command/);
+});
+
+test("Tab completes commands, nodes and known keys", () => {
+  const known = { nodes: NODES, keys: ["apple", "pear"] };
+  expect(completeLine("pa", known)).toEqual([["partition ", "pause "], "pa"]);
+  expect(completeLine("kill n", known)).toEqual([NODES, "n"]);
+  expect(completeLine("partition n1,n", known)).toEqual([NODES, "n"]);
+  expect(completeLine("get a", known)).toEqual([["apple"], "a"]);
+  expect(completeLine("put apple a", known)[0]).toEqual([]);
+});
+
+test("states are printed with one row per node and one column per key", () => {
+  const states = [
+    ["n1", { x: [1], y: ["b", "a"] }],
+    ["n2", { x: [null] }],
+    ["n3", null],
+  ] as const;
+  expect(formatStates(states)).toEqual(["    x  y", "n1  1  a & b", "n2  -  -", "n3  (no answer)"]);
+  expect(formatStates([["n1", {}]])).toEqual(["n1  (empty)"]);
+});

@@ -1,0 +1,66 @@
+import { expect, test } from "vitest";
+import { testOutput } from "./scenario-output.js";
+import { SCENARIOS } from "../../../src/reference/shell/scenarios.js";
+import type { ScenarioPart, Scenario } from "../../../src/reference/shell/scenario.js";
+import { runScenario, type ScenarioResult } from "../../../src/reference/shell/run-scenario.js";
+import {
+  formatScenarioPart,
+  formatConclusion,
+  formatScenarioStep,
+  formatScenarioTitle,
+} from "../../../src/reference/shell/scenario-text.js";
+import { kvtest } from "../../cli/kvtest.js";
+
+// The soak tests run all scenarios.
+testOutput(SCENARIOS.slice(0, 2));
+
+const PART: ScenarioPart = {
+  cluster: { mode: "gossip", nodes: "2" },
+  text: "Two replicas.",
+  steps: [
+    { text: "A write.", at: "n1", run: "put x 1", answers: ["ok"], holds: { x: ["1", "1"] } },
+    { text: "A wrong reply.", at: "n1", run: "get x", answers: ["2"], holds: { x: ["1", "1"] } },
+    { text: "A wrong state.", at: "n2", run: "get x", answers: ["1"], holds: { x: ["1", "down"] } },
+  ],
+};
+
+const runTestScenario = (scenario: Scenario): Promise<ScenarioResult> =>
+  runScenario(scenario, {
+    signal: new AbortController().signal,
+    timeoutMs: 2_000,
+    onCluster: () => undefined,
+    onPart: () => undefined,
+    onStep: () => undefined,
+  });
+
+test("a scenario with an unexpected result reports the differences", async () => {
+  const result = await runTestScenario({
+    name: "wrong",
+    title: "wrong expectations",
+    parts: [PART],
+    conclusion: "None.",
+  });
+  expect(result.asExpected).toBe(false);
+  expect(result.parts[0]!.steps.map(({ deviations }) => deviations)).toEqual([
+    [],
+    ["expected reply: 2"],
+    ['expected state of the replicas: {"x":["1","down"]}'],
+  ]);
+  expect(formatScenarioStep(result.parts[0]!.steps[1]!, 2)).toContain("!! Unexpected result: expected reply: 2");
+  expect(formatConclusion(result)).toContain("did not have the expected result");
+});
+
+test("the JSON output has every command, every reply and the state of every replica", async () => {
+  const { stdout } = await kvtest(["cluster", "demo", "read-repair", "--json"]);
+  const result = JSON.parse(stdout) as ScenarioResult;
+  expect(result).toMatchObject({ name: "read-repair", asExpected: true });
+  expect(result.parts[0]!.steps[0]).toEqual({
+    text: "A client writes x.",
+    typed: "n1> put x 1",
+    answer: ["ok"],
+    states: { n1: { x: [1] }, n2: { x: [1] }, n3: { x: [1] } },
+    deviations: [],
+  });
+  const [part] = result.parts;
+  expect(formatScenarioTitle(result) + formatScenarioPart(part!)).toContain("kvtest cluster start --mode quorum");
+});
