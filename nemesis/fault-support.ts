@@ -32,12 +32,13 @@ export interface FaultSupport extends FaultLimits {
   readonly reasons?: { readonly [kind in FaultKind]?: string };
 }
 
-export function describeLimits({ targets, network, leader, custom }: System): FaultLimits {
+export function describeLimits(system: System): FaultLimits {
+  const { targets, network, custom } = system;
   const { cutModes, distributions, packetEffects, shapesClients } = network ?? {};
   const diskFailures = intersect(targets.map((target) => target.diskFailures));
   const damages = intersect(targets.map((target) => target.damages));
   return {
-    hasLeader: leader !== undefined,
+    hasLeader: system.leader !== undefined,
     ...(cutModes && { cutModes }),
     ...(distributions && { distributions }),
     ...(packetEffects && { packetEffects }),

@@ -139,11 +139,10 @@ function parseNumber(text: string, unit: Limits["unit"]): number {
   return value;
 }
 
-export const isWithin = (value: number, { min = 0, max = Number.MAX_VALUE }: Limits): boolean =>
-  value >= min && value <= max;
+const isWithin = (value: number, { min = 0, max = Number.MAX_VALUE }: Limits): boolean => value >= min && value <= max;
 
 /** `from 0 to 1`, `of at least 0 ms`. */
-export const describeLimits = ({ min = 0, max, unit }: Limits): string =>
+const describeLimits = ({ min = 0, max, unit }: Limits): string =>
   `${max === undefined ? `of at least ${min}` : `from ${min} to ${max}`}${unit === undefined ? "" : ` ${unit}`}`;
 
 /** How a value is drawn. */

@@ -16,7 +16,7 @@ import { createMaelstromDatabase, findNodeProgram, MAELSTROM_SETTINGS } from "..
 import { formatProblem, type NodeProblem } from "../maelstrom/node-problem.js";
 import { MAELSTROM_OPTIONS, translateMaelstromOptions } from "../maelstrom/options.js";
 import { MAELSTROM_WORKLOADS } from "../maelstrom/workloads.js";
-import type { Given } from "../option.js";
+import { type Given, formatValue } from "../option.js";
 import { escapeInvisible } from "../report/chart/html.js";
 import { RUN_FILES } from "../run/files.js";
 import type { RunResult } from "../run/result.js";
@@ -82,7 +82,7 @@ const IGNORED_OPTIONS = [
 /** A warning and not an error, so that command lines written for Maelstrom keep working. Null: the option has an effect. */
 function explainNoEffect(name: string, flags: Flags): string | null {
   const { nemesis, latency, nodeCount, node } = flags;
-  const workload = String(flags["workload"] ?? "lin-kv");
+  const workload = formatValue(flags["workload"] ?? "lin-kv");
   if (IGNORED_OPTIONS.some((ignored) => new Option(ignored).attributeName() === name)) return "in kvtest";
   if (name === "nemesisInterval" && nemesis === undefined) return "without --nemesis";
   if (name === "latencyDist" && latency === undefined) return "without --latency";

@@ -314,7 +314,7 @@ function findUnnamedPrograms(settings: readonly Setting[], flags: Flags): readon
 /** The directory may come from somebody else, so it may only contain options that a sweep would store. */
 const findForeignFlags = ({ fixed, settings }: SweepPlan): readonly string[] =>
   [...new Set([fixed, ...settings].flatMap(Object.keys))]
-    .filter((field) => field === "set" || !(field.split(" ")[0]! in SWEPT_OPTIONS))
+    .filter((field) => field === "set" || !Object.hasOwn(SWEPT_OPTIONS, field.split(" ")[0]!))
     .map((field) => `${SWEEP_FILES.plan}: --${toKebabCase(field)} is not a flag of a sweep`);
 
 async function planSweep(flags: Flags, args: readonly string[], log: (line: string) => void): Promise<Prepared> {

@@ -203,7 +203,7 @@ export function normalizeOptions(given: object, report: (problem: string, name: 
 }
 
 /** "a=1,b=2" has two settings, and "a=1,2" one. A command is never split. */
-export const splitPairs = (given: string): readonly string[] => given.split(/, *(?=[\w.-]+=)/);
+const splitPairs = (given: string): readonly string[] => given.split(/, *(?=[\w.-]+=)/);
 
 function readPairs(name: "set" | "nodeCommand", value: unknown, report: (problem: string) => void): Given {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return { ...value };
@@ -237,7 +237,7 @@ export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOpti
     ...Object.keys(REFERENCE_OPTIONS).filter(isNamed),
     ...(has("nemesis") || has("faults") ? ["nemesis", "faults"] : []),
     // An interval among the defaults is for the tests with faults.
-    ...(String(drawn ?? "none") === "none" ? ["nemesisInterval"] : []),
+    ...(formatValue(drawn ?? "none") === "none" ? ["nemesisInterval"] : []),
     ...(["hosts", "datacenters", "endpoints"].some(has) ? ["nodes"] : []),
   ];
   const inherited = base.set ?? {};

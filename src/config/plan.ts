@@ -43,7 +43,7 @@ export function planTest(loaded: LoadedTest, freshSeed = randomInt(2 ** 32)): Pa
     planOnCluster({ ...loaded, options }, cluster, [...earlier]);
   if (String(loaded.options["nemesis"]) !== "all") return plan(loaded.options, problems);
   const calm = plan(withoutFaults(loaded.options), problems);
-  const expanded = calm.ok ? expandAllFaults(calm.value, loaded.options) : calm;
+  const expanded = calm.ok ? expandAllFaults(calm.value, loaded.options, replanTest) : calm;
   return expanded.ok ? plan(expanded.value) : expanded;
 }
 
@@ -165,7 +165,7 @@ function chooseWorkload(
 }
 
 /** One of the database's own workloads, or else of kvtest's. Null after adding a problem. */
-export function createWorkload(
+function createWorkload(
   { workloads, support }: ConfiguredDatabase,
   name: string,
   settings: Given,

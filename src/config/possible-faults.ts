@@ -7,7 +7,7 @@ import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
 import type { Hazard } from "../core/database.js";
 import type { ParseResult, TestSpec } from "../core/test-spec.js";
 import { NEMESIS_OPTIONS, type GivenOptions, omit, splitSettings, mergeOptions } from "./options.js";
-import { type PlannedTest, replanTest } from "./plan.js";
+import type { PlannedTest } from "./plan.js";
 
 /** A hazard is a whole kind, or those of its faults in which a parameter has one of these values. */
 const HAZARDOUS: {
@@ -43,8 +43,11 @@ export const withoutFaults = (options: GivenOptions): GivenOptions => ({
 export const expectsSomething = ({ claims, limits, checkers, workload }: TestSpec): boolean =>
   claims.length > 0 || limits !== undefined || checkers !== undefined || workload.check === null;
 
+/** Plans a test with other options on the same cluster. */
+type Replan = (planned: PlannedTest, options: GivenOptions) => ParseResult<PlannedTest>;
+
 /** `planned`: a test without faults. */
-export function listPossibleFaults(planned: PlannedTest): readonly PossibleFault[] {
+export function listPossibleFaults(planned: PlannedTest, replan: Replan): readonly PossibleFault[] {
   const { test: calm, database, loaded } = planned;
   const { withFaults = [], withoutFaults: excluded = [] } = database.campaign;
   // The only node has no other from which it could get its data back.
@@ -72,10 +75,7 @@ export function listPossibleFaults(planned: PlannedTest): readonly PossibleFault
     });
     const usable = Object.fromEntries(params);
     if (params.some(([, words]) => words.length === 0)) return [];
-    const tried = replanTest(
-      planned,
-      mergeOptions(loaded.options, { nemesis: kind, set: usable, timeLimit: 1, seed: 0 }),
-    );
+    const tried = replan(planned, mergeOptions(loaded.options, { nemesis: kind, set: usable, timeLimit: 1, seed: 0 }));
     return tried.ok ? { kind, params: usable, keepsClaims: expectsSomething(tried.value.test) } : [];
   });
 }
@@ -84,9 +84,9 @@ export function listPossibleFaults(planned: PlannedTest): readonly PossibleFault
 const TURN_S = 3;
 
 /** Replaces `--nemesis all` by the kinds. By default they take turns, because together they would let nothing succeed. */
-export function expandAllFaults(calm: PlannedTest, options: GivenOptions): ParseResult<GivenOptions> {
+export function expandAllFaults(calm: PlannedTest, options: GivenOptions, replan: Replan): ParseResult<GivenOptions> {
   // Many databases keep their connections open, and a fault without effect would make the run unknown.
-  const possible = listPossibleFaults(calm).filter(({ kind }) => kind !== "slow-close");
+  const possible = listPossibleFaults(calm, replan).filter(({ kind }) => kind !== "slow-close");
   const promised = possible.filter(({ keepsClaims }) => keepsClaims);
   const faults = promised.length > 0 ? promised : possible;
   if (faults.length === 0) return { ok: false, problems: ["--nemesis all: this cluster supports no faults"] };

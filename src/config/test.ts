@@ -21,9 +21,9 @@ type Kebab<Name> = Name extends `${infer First}${infer Rest}`
   : "";
 
 /** Of kvtest, or of Maelstrom for nodes that were written for it. */
-export type WorkloadName = Kebab<keyof typeof workloads> | MaelstromWorkloadName;
+type WorkloadName = Kebab<keyof typeof workloads> | MaelstromWorkloadName;
 /** A database that kvtest knows, a program that was written for Maelstrom, or a file with a definition or a test. */
-export type DatabaseName =
+type DatabaseName =
   "reference" | KnownDatabaseName | `maelstrom:${string}` | `${string}.${"yaml" | "yml" | "ts" | "mts" | "js" | "mjs"}`;
 
 /** Everything about one test. Pass it to `runTest`, or export it from a file and name that with `--db`. */

@@ -144,7 +144,7 @@ export interface RunnableTest extends ScheduledTest {
   readonly checkers: readonly Checker[];
 }
 
-export interface ConnectedHost {
+interface ConnectedHost {
   readonly name: string;
   close(): Promise<void>;
 }

@@ -52,7 +52,7 @@ export interface Promises {
 }
 
 /** What `kvtest campaign` may vary. Each run takes one value of a list; repeat a value to make it more frequent. */
-export interface CampaignOffer extends Tolerance {
+interface CampaignOffer extends Tolerance {
   /** Numbers of nodes with which the promises hold, such as [3, 1, 3, 5]. Default: only that of `kvtest run`. */
   readonly nodes?: readonly number[];
   /** Values of settings that make rare paths common, such as { "snapshot-count": [10, 100000] }. */

@@ -11,7 +11,7 @@ import type { ReplyShape } from "./reply.js";
 import type { Topology } from "./topology.js";
 
 /** The settings that workloads use. */
-export interface MaelstromSettings {
+interface MaelstromSettings {
   readonly topology: Topology;
   /** Number of keys in use at the same time. Absent: the default of the workload. */
   readonly keyCount: number | undefined;

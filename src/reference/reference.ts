@@ -201,7 +201,7 @@ export function describeReferenceStore({ protocol, nodes, bug, given }: StoreCon
     isBuiltIn: true,
     version: null,
     settings: Object.fromEntries(
-      Object.entries({ mode: protocol.mode, ...given }).map(([name, value]) => [toKebabCase(name), String(value)]),
+      Object.entries({ mode: protocol.mode, ...given }).map(([name, value]) => [toKebabCase(name), formatValue(value)]),
     ),
     description: [...describeProtocol(protocol, nodes.length), ...(bug === undefined ? [] : [`planted bug ${bug}`])],
     logs: "none",

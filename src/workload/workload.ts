@@ -81,7 +81,7 @@ export interface WorkloadDefinition<Shape extends Options> {
   /** Rejects options that are valid only one by one. */
   findProblems?(options: Values<Shape>): readonly string[];
   /** Without a `check`, its checker has the same name and no options. */
-  create(options: Values<Shape>): WorkloadParts;
+  readonly create: (options: Values<Shape>) => WorkloadParts;
 }
 
 export type WorkloadPreset<Shape extends Options = Options> = Preset<Shape, Workload<never>> &
@@ -92,12 +92,13 @@ export function defineWorkload<Shape extends Options>(
   { options: shape, create, ...about }: WorkloadDefinition<Shape>,
 ): WorkloadPreset<Shape> {
   const preset = createPreset(name, shape, (values): Workload<never> => {
-    // Schemas of workloads return JSON.
-    const options = Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined)) as JsonObject;
+    // Drops the options that have no value.
+    const options: JsonObject = JSON.parse(JSON.stringify(values));
     const description = Object.entries(options).map(
       ([option, value]) => `${toKebabCase(option).replaceAll("-", " ")} ${formatValue(value)}`,
     );
-    const check = { name } as CheckableWorkload; // see `create`
+    // A workload has the checker of its name, unless `create` names another.
+    const check = { name } as CheckableWorkload;
     return { name, options, description, check, ...create(values) };
   });
   return Object.assign(preset, about);

@@ -27,6 +27,7 @@ import {
   planOnCluster,
   withOptions,
   type PlanContext,
+  replanTest,
 } from "../../config/plan.js";
 import {
   expectsSomething,
@@ -268,7 +269,7 @@ class Draft {
     const given = this.#options["nemesis"] ?? this.#inherited["nemesis"]?.toString();
     const { test } = planned;
     if (this.#has("faults") || given === "none" || (given === undefined && pace === CALM)) return [];
-    const possible = remember(FAULTS_OF, this.#source, this.#subject, () => listPossibleFaults(planned));
+    const possible = remember(FAULTS_OF, this.#source, this.#subject, () => listPossibleFaults(planned, replanTest));
     const promised = possible.filter(({ keepsClaims }) => keepsClaims || test.checkers !== undefined);
     if (given === undefined) return drawSubset(promised, pace, test.nodes.length, this.#pick);
     if (given === "all") return promised;

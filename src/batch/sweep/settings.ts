@@ -14,7 +14,7 @@ import {
 import { type PlannedTest, planTest, withOptions } from "../../config/plan.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import type { ParseResult } from "../../core/test-spec.js";
-import { type Options, type Given, readMeta } from "../../option.js";
+import { type Options, type Given, readMeta, formatValue } from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { findStoreSetting } from "../../reference/settings.js";
 
@@ -79,7 +79,7 @@ export function readAxes(
   const fixed: { [field: string]: string } = {};
   for (const { field, value, schema } of fields) {
     if (value === undefined || value === false) continue;
-    const written = value === true ? "" : String(value);
+    const written = value === true ? "" : formatValue(value);
     const isRange = schema !== undefined && readMeta(schema).placeholder === "<min..max>";
     // All expectations apply to every run. A setting may be empty.
     const values =

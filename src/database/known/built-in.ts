@@ -43,7 +43,7 @@ export class Password {
   }
 }
 
-export interface KnownResult {
+interface KnownResult {
   /** Of `kvtest run`, in addition to --db. */
   readonly flags: string;
   /** The violation; null: the run is valid. */

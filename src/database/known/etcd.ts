@@ -42,7 +42,7 @@ export const etcd = defineKnownDatabase("etcd", {
       found: "two holders of a lock",
     },
   ],
-  define: ({ reads, "snapshot-count": snapshotCount = "" }) => ({
+  define: ({ reads, "snapshot-count": snapshotCount }) => ({
     name: "etcd",
     programs: [{ command: "etcd", package: "etcd" }],
     version: ["etcd", "--version"],

@@ -50,7 +50,7 @@ export const galera = defineKnownDatabase("galera", {
     { flags: "--expect linearizable", found: "stale reads" },
     { flags: "--workload bank", found: "wrong totals" },
   ],
-  define: ({ isolation = "", ...server }): DatabaseDefinition => ({
+  define: ({ isolation, ...server }): DatabaseDefinition => ({
     name: "galera",
     programs: [
       { command: "mariadbd", package: "mariadb" },

@@ -54,12 +54,12 @@ export const mongodb = defineKnownDatabase("mongodb", {
     { flags: `--set readConcern=local,readPreference=nearest --expect linearizable ${FAILOVER}`, found: "stale reads" },
     { flags: "--workload list-append --expect serializable", found: "write skew, which snapshot isolation permits" },
   ],
-  define: ({ w, j, readConcern = "", readPreference, syncdelay = "" }): DatabaseDefinition => {
+  define: ({ w, j, readConcern, readPreference, syncdelay }): DatabaseDefinition => {
     const isDurable = w === "majority";
     const concerns: Concerns = {
       writeConcern: { w: isDurable ? w : Number(w), ...(j === "true" && { journal: true }) },
       // One of the values of the setting.
-      readConcern: readConcern as Concerns["readConcern"],
+      readConcern,
       readsFromPrimary: readPreference === "primary" || readConcern === "linearizable",
     };
     return {

@@ -58,7 +58,7 @@ export const mysql = defineKnownDatabase("mysql", {
     },
   ],
   define: (settings): DatabaseDefinition => {
-    const { isolation = "", reads, innodb_flush_log_at_trx_commit: flushLog } = settings;
+    const { isolation, reads, innodb_flush_log_at_trx_commit: flushLog } = settings;
     return {
       name: "mysql",
       programs: [{ command: "mysqld", package: "mysql-server", notLinkTo: "mariadbd" }],

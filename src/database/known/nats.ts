@@ -48,7 +48,7 @@ export const nats = defineKnownDatabase("nats", {
       found: "acknowledged messages are lost if all nodes lose power",
     },
   ],
-  define: ({ reads = "" }) => ({
+  define: ({ reads }) => ({
     name: "nats",
     programs: [{ command: "nats-server", package: "nats-server" }],
     packages: ["nats"],

@@ -27,7 +27,7 @@ export const patroni = defineKnownDatabase("patroni", {
     { flags: `--set synchronous_mode=true ${LONG_PARTITION}`, found: null },
     { flags: `--expect serializable ${LONG_PARTITION}`, found: "committed transactions are lost at a failover" },
   ],
-  define: ({ isolation = "", ...settings }): DatabaseDefinition => ({
+  define: ({ isolation, ...settings }): DatabaseDefinition => ({
     name: "patroni",
     programs: [
       { command: "patroni", package: "patroni" },

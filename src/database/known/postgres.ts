@@ -51,7 +51,7 @@ export const postgres = defineKnownDatabase("postgres", {
     },
   ],
   define: (settings): DatabaseDefinition => {
-    const { isolation = "", reads, synchronous_commit: synchronousCommit = "", deadlock_timeout = "" } = settings;
+    const { isolation, reads, synchronous_commit: synchronousCommit, deadlock_timeout } = settings;
     const password = new Password();
     const open: OpenSession = ({ host, port }) => openPostgresSession({ host, port, password: password.forClient() });
     return {

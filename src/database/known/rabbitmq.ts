@@ -36,7 +36,7 @@ export const rabbitmq = defineKnownDatabase("rabbitmq", {
       found: "acknowledged messages are lost",
     },
   ],
-  define: ({ queue = "", partitions = "" }) => ({
+  define: ({ queue, partitions }) => ({
     name: "rabbitmq",
     programs: [{ command: "rabbitmq-server", package: "rabbitmq-server" }],
     packages: ["amqplib"],

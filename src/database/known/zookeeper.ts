@@ -30,7 +30,7 @@ export const zookeeper = defineKnownDatabase("zookeeper", {
     { flags: "--workload list-append --nemesis partition", found: null },
     { flags: "--expect linearizable --nemesis partition", found: "stale reads" },
   ],
-  define: ({ reads, snapCount = "" }) => ({
+  define: ({ reads, snapCount }) => ({
     name: "zookeeper",
     programs: [{ command: "zkServer.sh", package: "zookeeper" }],
     version: ["zkServer.sh", "version"],

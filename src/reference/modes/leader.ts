@@ -3,7 +3,7 @@
 import { majorityOf } from "../../../checker/base/quorum.js";
 import { formatCount } from "../../../checker/base/text.js";
 import type { Guarantees } from "../../core/guarantees.js";
-import { choice, integer, option, readOptions } from "../../option.js";
+import { choice, integer, option, readOptions, formatValue } from "../../option.js";
 import type { Failover, LeaderConfig } from "../server/protocol/wire.js";
 import { EVENTUAL, EVERYTHING, ONE_KEY } from "./claims.js";
 import {
@@ -94,7 +94,7 @@ function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderC
   const read = readOptions(MODE_OPTIONS, given, problems);
   const readFrom = read.readFrom;
   if (given["readQuorum"] !== undefined && readFrom !== "quorum") {
-    problems.push(`--read-quorum ${String(given["readQuorum"])} requires --read-from quorum, or --mode quorum`);
+    problems.push(`--read-quorum ${formatValue(given["readQuorum"])} requires --read-from quorum, or --mode quorum`);
   }
   const setting = readModeSettings(LEADER_SETTINGS, { given, problems });
   const [failover, compactAfter] = [setting.failover, setting.compactAfter];

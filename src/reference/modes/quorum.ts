@@ -2,7 +2,7 @@
 
 import { formatDuration, toKebabCase, invalidValue } from "../../../checker/base/text.js";
 import type { Guarantees } from "../../core/guarantees.js";
-import { choice, integer, ON_OFF, orWord, option, type Given } from "../../option.js";
+import { choice, integer, ON_OFF, orWord, option, type Given, formatValue } from "../../option.js";
 import type { QuorumConfig } from "../server/protocol/wire.js";
 import { MATRIX_FAULTS, EVENTUAL, ONE_KEY, UNLESS_LOST } from "./claims.js";
 import {
@@ -167,7 +167,7 @@ function readLevel(
     "--write-quorum": given["writeQuorum"],
   }))
     if (value !== undefined)
-      problems.push(`${name} ${String(value)} cannot be combined with --set consistency-level=${level}`);
+      problems.push(`${name} ${formatValue(value)} cannot be combined with --set consistency-level=${level}`);
   if (LEVELS[level].scope !== undefined && datacenters === null)
     problems.push(`--set consistency-level=${level} requires --datacenters`);
   return LEVELS[level];
@@ -177,7 +177,7 @@ function readLevel(
 function checkCombinations(protocol: QuorumConfig, { given, nodes, datacenters, problems }: ModeInput): void {
   const reject = (name: keyof typeof QUORUM_SETTINGS, isInvalid: boolean, problem: string): void => {
     if (isInvalid && given[name] !== undefined)
-      problems.push(`--set ${toKebabCase(name)}=${String(given[name])} ${problem}`);
+      problems.push(`--set ${toKebabCase(name)}=${formatValue(given[name])} ${problem}`);
   };
   const { replicas = nodes, versioning, sloppyQuorum, tombstones, tombstoneGcMs, tombstoneConfirm } = protocol;
   const partial = `requires --set replicas below ${nodes} (otherwise every node holds every key)`;

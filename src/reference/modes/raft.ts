@@ -2,7 +2,7 @@
 
 import { formatCount, formatNumber, invalidValue } from "../../../checker/base/text.js";
 import { guaranteeAll } from "../../core/guarantees.js";
-import { option, choice, orWord, decimal, timeRange, duration, ON_OFF, integer } from "../../option.js";
+import { option, choice, orWord, decimal, timeRange, duration, ON_OFF, integer, formatValue } from "../../option.js";
 import type { RaftConfig } from "../server/protocol/wire.js";
 import { EVERYTHING } from "./claims.js";
 import { type Mode, type ModeInput, readModeSettings } from "./mode.js";
@@ -64,7 +64,7 @@ function configureRaft({ given, nodes, shared, timeoutFactor, problems }: ModeIn
   const setting = readModeSettings(RAFT_SETTINGS, { given, problems });
   const read = setting.reads;
   if (given["leaseClockBound"] !== undefined && read !== "lease")
-    problems.push(`--set lease-clock-bound=${String(given["leaseClockBound"])} requires --set reads=lease`);
+    problems.push(`--set lease-clock-bound=${formatValue(given["leaseClockBound"])} requires --set reads=lease`);
   const [[shortest, longest], heartbeatMs] = [setting.electionTimeout, setting.heartbeat];
   const factor = given["electionTimeout"] === undefined ? timeoutFactor : 1;
   const electionTimeoutMs = [Math.round(shortest * factor), Math.round(longest * factor)] as const;

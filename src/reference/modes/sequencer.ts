@@ -1,7 +1,7 @@
 /** Sequencer mode: one node assigns every write a position in a total order. */
 
 import { guaranteeAll } from "../../core/guarantees.js";
-import { choice, option } from "../../option.js";
+import { choice, option, formatValue } from "../../option.js";
 import type { SequencerConfig } from "../server/protocol/wire.js";
 import { EVENTUAL, EVERYTHING } from "./claims.js";
 import { type Mode, type ModeInput, parseReplicaQuorums, readModeSettings, scaleQuorums } from "./mode.js";
@@ -45,7 +45,9 @@ export const SEQUENCER_MODE: Mode<SequencerConfig> = {
 function configureSequencer({ given, nodes, shared, problems }: ModeInput): SequencerConfig {
   const consistency = readModeSettings(SEQUENCER_SETTINGS, { given, problems }).reads;
   if (given["readQuorum"] !== undefined && consistency === "linearizable") {
-    problems.push(`--read-quorum ${String(given["readQuorum"])} requires --set reads=eventual in --mode sequencer`);
+    problems.push(
+      `--read-quorum ${formatValue(given["readQuorum"])} requires --set reads=eventual in --mode sequencer`,
+    );
   }
   return {
     mode: "sequencer",
