@@ -1,6 +1,5 @@
 /** The phases of a run: clients under faults, recovery, and the evidence that the database still works and lost nothing. */
 
-import type { Generator } from "../workload/generator.js";
 import { uniformIndex } from "../../checker/base/random.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { Load, NodeExit } from "../../checker/run/run-record.js";
@@ -15,12 +14,14 @@ import { findConvergenceLimit } from "../core/expectation.js";
 import type { RunObserver } from "../core/observer.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { type TestSpec, isRegister } from "../core/test-spec.js";
+import { UsageError } from "../core/usage-error.js";
 import { generateOps } from "../workload/generate-ops.js";
+import type { Generator } from "../workload/generator.js";
 import { microOpMapping } from "../workload/micro-ops.js";
 import { replaceOps } from "../workload/replace.js";
 import { emptyGenerator } from "../workload/step.js";
 import type { TxnMapping } from "../workload/txn.js";
-import type { WorkloadParameters } from "../workload/workload.js";
+import type { WorkloadParameters, Workload } from "../workload/workload.js";
 import { awaitReplicas } from "./await-replicas.js";
 import { addCustomFaults } from "./custom-faults.js";
 import { awaitService, type FinalPhase, readUntilConverged, runFinalReads } from "./final-phase.js";
@@ -260,10 +261,31 @@ async function connectClients(threads: ClientThreads): Promise<void> {
   if (errors.length === results.length) throw new NodeStartError(`no client can connect: ${errors[0]}`);
 }
 
-function createMainGenerator({ workload, database }: RunContext, parameters: WorkloadParameters): Generator {
+/** Ends the run at an operation that no client or checker understands, which would otherwise be held against the database. */
+function createOwnGenerator(workload: Workload, parameters: WorkloadParameters): Generator | undefined {
+  if (workload.generator === undefined) return undefined;
+  const refuse = (problem: string): never => {
+    throw new UsageError("invalid test:", [`workload.generator ${problem}`]);
+  };
+  const generator = workload.generator(parameters);
+  if (typeof generator?.next !== "function")
+    refuse("returned no generator (expected one from gen, such as gen.generateOps)");
+  const names = isRegister(workload)
+    ? ["read", "write", "cas"]
+    : workload.operations && Object.keys(workload.operations);
+  return replaceOps(generator, ({ f, key }) => {
+    if (names?.includes(f) === false)
+      refuse(`returned the operation ${JSON.stringify(f)} (expected ${names.join(", ")})`);
+    if (isRegister(workload) && typeof key !== "string")
+      refuse(`returned a ${f} with the key ${key} (expected a string)`);
+    return null;
+  });
+}
+
+function createMainGenerator({ test, workload, database }: RunContext, parameters: WorkloadParameters): Generator {
   const names = Object.keys(workload.operations ?? {});
   const main =
-    workload.generator?.(parameters) ??
+    (test.workload.isBuiltIn ? workload.generator?.(parameters) : createOwnGenerator(workload, parameters)) ??
     generateOps(parameters.seed, (_, random) => ({ f: names[uniformIndex(random("f"), names.length)]! }));
   // A workload that was created without knowing the database may have cas, which then becomes a write of the new value.
   if (database.support.operations.includes("cas") || !isRegister(workload)) return main;
