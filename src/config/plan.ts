@@ -2,6 +2,7 @@
 
 import { randomInt } from "node:crypto";
 import { invalidValue, formatList } from "../../checker/base/text.js";
+import { CLAIM_NAMES } from "../../checker/judge.js";
 import type { RunnableTest, ConfiguredDatabase, Placement, DatabaseSupport } from "../core/database.js";
 import type { ParseResult, TestSpec, ScheduledTest } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
@@ -108,6 +109,16 @@ export function planOnCluster(
   const nemesis = drawn.script === undefined ? drawn : { ...drawn, faults: listFaultNames(faults) };
   if (workload === null) return { ok: false, problems };
   const { check, ...claimed } = chooseClaims({ database, workload, faults: nemesis.faults }, load.expect, problems);
+  // It would take the place of kvtest's checker, and the claim would pass unchecked.
+  const taken: readonly string[] = check === null ? claimed.claims : CLAIM_NAMES;
+  for (const checker of loaded.checkers.filter((one) => taken.includes(one.name)))
+    problems.push(
+      invalidValue(
+        "checkers",
+        checker.name,
+        'a checker of kvtest has this name; expected another, as in { ...checker, name: "mine" }',
+      ),
+    );
   const { name, options: values = {}, description = [], operations } = workload;
   const test: TestSpec = {
     ...cluster,

@@ -69,6 +69,8 @@ export async function runTest(
   const unknown = Object.keys(options).filter((name) => !OPTION_NAMES.includes(name));
   if (unknown.length > 0)
     throw new UsageError("invalid options:", [`${unknown.join(", ")}: expected some of ${OPTION_NAMES.join(", ")}`]);
+  if (typeof test !== "object" || test === null)
+    throw new UsageError("invalid test:", [`${String(test)}: expected an object, such as { database: "etcd" }`]);
   const planned = "loaded" in test ? test : await loadAndPlan(test);
   const allowVacuous = planned.loaded.options["allowVacuous"] === true;
   if (options.out === null) return runInMemory(planned, { allowVacuous, informational: options.informational });

@@ -7,10 +7,10 @@ import { FAULT_KINDS } from "../../nemesis/fault.js";
 import type { DrawnKind } from "../../nemesis/schedule/schedule.js";
 import { NODE_NAME, type CustomFault } from "../../nemesis/system.js";
 import type { Database } from "../core/database.js";
-import type { KnownDatabaseName } from "../database/known/catalogue.js";
 import type { DatabaseDefinition } from "../database/definition.js";
+import type { KnownDatabaseName } from "../database/known/catalogue.js";
 import type { MaelstromWorkloadName } from "../maelstrom/workloads.js";
-import { findPresetCall } from "../option.js";
+import { findPresetCall, formatValue } from "../option.js";
 import { workloads } from "../workload/presets.js";
 import type { Workload } from "../workload/workload.js";
 import type { FaultSource } from "./faults.js";
@@ -60,9 +60,23 @@ export const isTest = (data: unknown): data is Test =>
 const code = z.custom((value) => typeof value === "function", "expected a function");
 const name = z.string().regex(NODE_NAME, "expected letters, digits and . - _");
 const checkers = z.array(z.object({ name: z.string().min(1).max(200), check: code })).optional();
+/** The fields that a workload takes from a built-in one. */
+const INHERITED = [
+  "check",
+  "methods",
+  "mapping",
+  "keysOf",
+  "hasConverged",
+  "requiredIsolation",
+  "needsExpect",
+  "timeoutMs",
+  "options",
+  "description",
+] satisfies (keyof Workload)[];
 const ownParts = z.object({
   workload: z
-    .looseObject({
+    .strictObject({
+      ...Object.fromEntries(INHERITED.map((field) => [field, z.unknown().optional()])),
       name,
       operations: z
         .record(
@@ -101,6 +115,13 @@ export interface TestParts {
 /** Validates a test, which may come from JavaScript. What presets returned becomes names and settings. Adds to `problems`. */
 export function splitTest(test: Omit<Test, "database">, problems: string[]): TestParts {
   const { workload, nemesis, faults: given, checkers: added, ...rest } = test;
+  for (const preset of [workload, nemesis, given].flat())
+    if (typeof preset === "function") {
+      problems.push(
+        "a workload or a fault is a function (expected its result, as in workloads.register() or faults.kill())",
+      );
+      return { faults: [], checkers: [], options: {} };
+    }
   const script = typeof given === "string" ? given : undefined;
   const kinds = [nemesis ?? [], typeof given === "string" ? [] : (given ?? [])].flat();
   const faults = kinds.filter((kind) => typeof kind === "object" && "inject" in kind);
@@ -111,6 +132,13 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
   const all = issues.length > 0 ? [] : [...(own?.checkers ?? []), ...(added ?? [])];
   for (const [what, parts] of Object.entries({ checkers: all, nemesis: faults }))
     if (new Set(parts.map((part) => part.name)).size < parts.length) problems.push(`${what}: two have the same name`);
+  const settings = new Map<string, unknown>();
+  for (const kind of kinds)
+    for (const [key, value] of Object.entries((typeof kind === "object" && "set" in kind && kind.set) || {})) {
+      if (settings.has(key) && formatValue(settings.get(key)) !== formatValue(value))
+        problems.push(`nemesis: ${key} has different values (expected one)`);
+      settings.set(key, value);
+    }
   const fromValues = {
     workload: call?.name ?? (own === undefined ? workload : undefined),
     faults: script,
@@ -122,7 +150,7 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
       Object.fromEntries(
         Object.entries(call?.given ?? {}).map(([key, value]) => [WORKLOAD_PREFIX + toKebabCase(key), value]),
       ),
-      ...kinds.map((kind) => (typeof kind === "object" && "set" in kind ? kind.set : {})),
+      Object.fromEntries(settings),
     ),
   };
   const options = normalizeOptions(rest, (problem) => problems.push(problem));

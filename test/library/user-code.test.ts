@@ -1,7 +1,7 @@
 /** Tests in code: what happens when the code of a user fails. */
 
 import { expect, test } from "vitest";
-import { runTest, type Test } from "../../src/index.js";
+import { faults, gen, type Op, runTest, type Test, UsageError, workloads } from "../../src/index.js";
 import "../../src/vitest.js";
 import { freshDir } from "../cli/kvtest.js";
 
@@ -32,4 +32,42 @@ test("a fault of a user that cannot be undone makes the run unknown", async () =
 
 test("all problems of a test are reported before anything starts", async () => {
   await expect(runTest({ database: "etdc", timeLimt: 1 } as unknown as Test)).rejects.toThrow(/timeLimt[^]*etdc/);
+});
+
+const passing = (name: string) => ({ name, check: () => ({ status: "valid", because: "always" }) as const });
+
+test("a checker of a user cannot take the place of a built-in one", async () => {
+  const stale = { ...SIMULATED, readFrom: "any", writeQuorum: 0, nemesis: ["partition"] } as const;
+  const extend = (name: string) => ({ ...stale, workload: { ...workloads.register(), checkers: [passing(name)] } });
+  await expect(runTest(extend("linearizable"), { out: freshDir() })).rejects.toThrow("kvtest has this name");
+  expect((await runTest(extend("mine"), { out: freshDir() })).verdict.status).toBe("invalid");
+});
+
+const generating = (op: (n: number) => Op) => ({
+  ...SIMULATED,
+  workload: { ...workloads.register(), generator: () => gen.generateOps(1, op) },
+});
+
+test("operations that no register has are the user's mistake, and not the database's", async () => {
+  const keyless = (n: number): Op => (n % 2 === 0 ? { f: "write", value: n } : { f: "read" });
+  expect(
+    await runTest(
+      generating((n) => ({ ...keyless(n), key: "a" })),
+      { out: freshDir() },
+    ),
+  ).toBeValid();
+  for (const op of [keyless, () => ({ f: "reed", key: "a" })])
+    await expect(runTest(generating(op), { out: freshDir() })).rejects.toThrow(UsageError);
+});
+
+test.each([
+  ["a misspelt field of a workload", { workload: { ...workloads.register(), checker: [] } }, '"checker"'],
+  ["a preset that is not called", { workload: workloads.register }, "is a function"],
+  [
+    "a fault with two values of a setting",
+    { nemesis: [faults.delay({ latency: "1ms..2ms" }), faults.delay({ latency: "5ms..6ms" })] },
+    "different values",
+  ],
+])("%s is refused", async (_, parts, problem) => {
+  await expect(runTest({ ...SIMULATED, ...parts } as Test, { out: freshDir() })).rejects.toThrow(problem);
 });
