@@ -98,7 +98,7 @@ const describeName = (config: RunConfig): string => {
   const { nodes, nemesis, seed, database } = config;
   const { bug } = database.settings;
   return [
-    config.workload.name,
+    `${config.workload.name} on ${database.name}`,
     formatCount(nodes.length, "node"),
     nemesis.faults.length === 0
       ? "no faults"

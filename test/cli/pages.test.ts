@@ -43,3 +43,8 @@ test("a missing history exits with 254, and no file is written", async () => {
   expect(missing.stderr).toContain("missing.jsonl: no such file");
   expect(existsSync(join(dir, "missing.jsonl.view.html"))).toBe(false);
 });
+
+test("the title of a run's report names its database", async () => {
+  await kvtestHere(["run", "--simulate", "--time-limit", "1", "--seed", "1", "--out", dir]);
+  expect(titleOf(join(dir, "latest", "report.html"))).toContain("register on reference");
+});
