@@ -47,7 +47,7 @@ test.runIf(can)("when kvtest is killed during faults, the hosts kill their nodes
   await until(
     "nodes, rules and traffic control",
     () => hosts.listResources(),
-    (left) => left.filter((line) => /drop|replica|qdisc tbf/.test(line)).length >= 7,
+    (left) => left.filter((line) => /drop|server\/main|qdisc tbf/.test(line)).length >= 7,
   );
   // The namespace of the hosts has no other kvtest.
   await hosts.run("pkill", "-KILL", "-f", "cli/main.js run");

@@ -93,7 +93,7 @@ test.runIf(HAS_NAMESPACES)("without user namespaces, a run says so once and uses
   const flags = [...RUN, "--nodes", "2", "--time-limit", "3", "--faults", "at 1s isolate n1 for 1s", "--quiet"];
   const { exitCode, stdout, stderr } = await kvtestAsUser(flags, dir, { deniesNamespaces: true });
   expect(exitCode, stdout + stderr).toBe(0);
-  expect(stderr).toMatch(/^no private namespaces .*; to fix it: .+$/);
+  expect(stderr).toMatch(/^kvtest: no private namespaces .*; to fix it: .+$/);
   expect(JSON.parse(readLatest(dir, "config.json"))).toMatchObject({ network: "links" });
 });
 

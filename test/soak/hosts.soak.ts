@@ -25,7 +25,7 @@ const waitUntilStarted = (): Promise<readonly string[]> =>
   until(
     "firewall rules and nodes exist",
     () => hosts.listResources(),
-    (left) => left.filter((line) => /replica\/main|table inet kvtest/.test(line)).length === 10,
+    (left) => left.filter((line) => /server\/main|table inet kvtest/.test(line)).length === 10,
   );
 
 const waitUntilClean = (): Promise<readonly string[]> =>
