@@ -17,7 +17,9 @@ export function copyPrograms(programs: { readonly [name: string]: string }): str
     const path = findProgram(installed) ?? installed;
     add(path, `/usr/bin/${program}`);
     const libraries = execFileSync("ldd", [path], { encoding: "utf8" });
-    for (const [library] of libraries.matchAll(/\/\S+/g)) add(library, library);
+    // Libraries that are found relative to the program move with it.
+    const beside = `${dirname(realpathSync(path))}/..`;
+    for (const [library] of libraries.matchAll(/\/\S+/g)) add(library, library.replace(beside, "/usr"));
   }
   return root;
 }

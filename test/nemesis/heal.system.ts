@@ -81,7 +81,8 @@ test.runIf(HAS_NAMESPACES)("without /proc, the journal of a process that still r
     mount -t tmpfs kvtest /proc
     sh -c 'export OWNER=$$; echo $$ > owner; exec "$0" --input-type=module -e "$1"' "$0" '${load} await nemesis.openUndoJournal("j");'
     OWNER=$(cat owner) "$0" --input-type=module -e '${load} console.log(await nemesis.heal("j"));'`;
-  const env = { PATH: `${bin}:${process.env["PATH"]}` };
+  // Without /proc, the loader cannot find libraries relative to the program.
+  const env = { PATH: `${bin}:${process.env["PATH"]}`, LD_LIBRARY_PATH: join(process.execPath, "../../lib") };
   const printed = execFileSync("unshare", ["-Urm", "sh", "-ec", script, process.execPath], {
     cwd: bin,
     env,

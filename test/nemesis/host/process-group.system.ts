@@ -150,5 +150,6 @@ test("a process that ignores SIGTERM is killed, so that its node can start again
   await waitUntil("the signal is ignored", () => childrenOf(child.pid).length === 1);
   await target.terminate();
   await waitUntil("its exit is reported", () => child.signalCode !== null);
-  expect([child.signalCode, await target.state()]).toEqual(["SIGKILL", "gone"]);
+  expect(child.signalCode).toBe("SIGKILL");
+  await waitUntil("its child is gone too", async () => (await target.state()) === "gone");
 }, 60_000);
