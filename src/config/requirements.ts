@@ -66,7 +66,7 @@ let machineObstacle: Promise<Obstacle | null> | undefined;
  * The network of a test that runs in this process, or "outside": it must move into a private network first. Warns if it must do
  * without one. `cannotMove`: why it cannot leave this process.
  *
- * @throws UsageError if it requires namespaces in vain
+ * @throws UsageError if it requires namespaces and they are unavailable
  */
 export async function chooseNetwork(
   { network, database }: TestSpec,

@@ -89,7 +89,7 @@ export async function runTest(
       given?.warning?.(text);
     },
   };
-  // The process outside has said the same.
+  // The parent process has already printed these notes.
   const programs = await requireResources(planned, HAS_PRIVATE_NETWORK ? () => undefined : observer.note);
   const place = await chooseNetwork(
     planned.test,

@@ -250,7 +250,7 @@ export class GossipCore<State extends Json> implements Core {
     this.#members.invariants?.assert(this.#includes(key, state), "a replica has what it received (P6)");
   }
 
-  /** Whether the state adds nothing to that of this replica. Without versions, that cannot be told. */
+  /** Whether this replica already includes the state. Undecidable without versions. */
   #includes(key: string, state: State): boolean {
     if (this.#config.versioning === "none") return true;
     const held = this.#state.get(key);

@@ -262,7 +262,7 @@ export class Coordinator<State extends Json> {
     );
   }
 
-  /** Whether `part` adds nothing to `whole`. That cannot be told of vector clocks that are pruned. */
+  /** Whether `whole` includes `part`. Undecidable for pruned vector clocks. */
   #includes(whole: State | null, part: State | null): boolean {
     const { config, store } = this.#context;
     return typeof config.versionsMax === "number" || sameJson(store.join(whole, part), whole);
