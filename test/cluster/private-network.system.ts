@@ -2,6 +2,7 @@
 
 import { spawn } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { readlink } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
@@ -63,10 +64,13 @@ test.runIf(HAS_NAMESPACES)("nobody else can connect, and SIGKILL during faults l
       .toBe(true);
     await expect.poll(async () => (await listRun()).map(({ name }) => name)).toContain("strace");
     const processes = await listRun();
-    const readNetwork = (pid: number | "self"): string => readlinkSync(`/proc/${pid}/ns/net`);
-    expect(processes.filter(({ pid }) => readNetwork(pid) === readNetwork("self")).map(({ pid }) => pid)).toEqual([
-      running.pid,
-    ]);
+    // A short-lived process, such as the one that fills the disk, may have ended since it was listed.
+    const networks = await Promise.all(
+      processes.map(({ pid }) => readlink(`/proc/${pid}/ns/net`).catch(() => "ended")),
+    );
+    const outside = processes.filter((_, i) => networks[i] === readlinkSync("/proc/self/ns/net"));
+    expect(outside.map(({ pid }) => pid)).toEqual([running.pid]);
+    expect(networks.filter((network) => network !== "ended").length).toBeGreaterThan(3);
     expect(readSocketTable().filter(({ local }) => local.port === 4321 || local.host.startsWith("198.18.0."))).toEqual(
       [],
     );
