@@ -270,7 +270,7 @@ export class HistoryBuilder {
       const name = names.names[f[row]!]!;
       // Operations on keys may contradict the transactions, and any other may add rows. An empty list may be a transaction.
       if (
-        (Object.hasOwn(MODEL_OPERATIONS.kv, name) || this.#transactions.hasPredicates) &&
+        (Object.hasOwn(MODEL_OPERATIONS.kv, name) || (this.#transactions.hasPredicates && name !== "dump")) &&
         type[row] !== FAIL &&
         this.#values.lengthOf(value[row]!) !== 0
       ) {

@@ -10,7 +10,7 @@ import { ABSENT, type HistoryRecord } from "./record.js";
 import { CLOSE_LIST, COLON, COMMA, Incomplete, Malformed, OPEN_LIST, QUOTE, Scanner } from "./scanner.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
 import type { TransactionWorkload } from "./transaction-columns.js";
-import { ADD, APPEND, FAIL_WORD, INVOKE, NULL, R, TXN, W } from "./values.js";
+import { ADD, APPEND, FAIL_WORD, INVOKE, NULL, OK_WORD, R, TXN, W } from "./values.js";
 import { findPredicateProblem, parsePredicate, parseRows } from "../model/predicate.js";
 import { ISOLATION_STEPS, isPredicateStep } from "../model/signatures.js";
 import { isArray } from "../base/json.js";
@@ -67,11 +67,10 @@ export class MicroOperations {
     const builder = this.#builder;
     builder.begin();
     this.problem = null;
-    const withReads = type !== INVOKE && type !== FAIL_WORD;
     const close = closing(scanner.bytes[scanner.at]!);
     scanner.at++;
     scanner.next();
-    do if (!this.#microOperation(scanner, withReads)) return false;
+    do if (!this.#microOperation(scanner, type)) return false;
     while (scanner.hasMore(close));
     return true;
   }
@@ -121,7 +120,7 @@ export class MicroOperations {
     if (record.isTransaction) record.value = ABSENT;
   }
 
-  #microOperation(scanner: Scanner, withReads: boolean): boolean {
+  #microOperation(scanner: Scanner, type: number): boolean {
     const builder = this.#builder;
     if (!isOpening(scanner.bytes[scanner.at]!)) scanner.fail("expected a micro-operation [f, key, value]");
     const close = closing(scanner.bytes[scanner.at]!);
@@ -133,8 +132,8 @@ export class MicroOperations {
     const subject = scanner.code();
     const hasValue = scanner.hasMore(close);
     if (name === R || name === W || name === APPEND)
-      this.#access(scanner, name, builder.key(subject), hasValue, withReads);
-    else this.#otherStep(name, subject, hasValue ? scanner.code() : NULL, withReads);
+      this.#access(scanner, name, builder.key(subject), hasValue, hasResults(type));
+    else this.#otherStep(name, subject, hasValue ? scanner.code() : NULL, type);
     if (hasValue && scanner.hasMore(close)) scanner.fail("a micro-operation has more than three members");
     return true;
   }
@@ -156,7 +155,7 @@ export class MicroOperations {
   }
 
   /** An insert is a write, and a delete is a write of null. `subject`: the key, or the argument of a predicate. */
-  #otherStep(code: number, subject: number, value: number, withReads: boolean): void {
+  #otherStep(code: number, subject: number, value: number, type: number): void {
     const builder = this.#builder;
     const { values } = builder;
     const name = values.text(code);
@@ -171,7 +170,8 @@ export class MicroOperations {
       builder.write(builder.key(subject), value);
       return;
     }
-    const [argument, answer] = [values.value(subject), withReads ? values.value(value) : null];
+    const isAnswered = type === OK_WORD || (hasResults(type) && value !== NULL);
+    const [argument, answer] = [values.value(subject), isAnswered ? values.value(value) : []];
     const problem = findPredicateProblem(name, argument, answer);
     this.problem ??= problem;
     if (problem === null)
@@ -247,5 +247,6 @@ export class MicroOperations {
   }
 }
 
+const hasResults = (type: number): boolean => type !== INVOKE && type !== FAIL_WORD;
 const isOpening = (byte: number): boolean => byte === OPEN_LIST || byte === OPEN_ROUND;
 const closing = (byte: number): number => (byte === OPEN_LIST ? CLOSE_LIST : CLOSE_ROUND);

@@ -113,7 +113,7 @@ const effect = (op: Operation): OperationEffect =>
 
 function problem(op: Operation): string | null {
   if (isScan(op)) {
-    const found = findPredicateProblem(op.f, op.value, op.type === "ok" ? op.result : null);
+    const found = findPredicateProblem(op.f, op.value, op.type === "ok" ? op.result : []);
     return found && `scan at ${op.invoked}: ${found}`;
   }
   if (op.f === "cas" && casPair(op) === null) {

@@ -4,7 +4,11 @@ import { isArray, isObject, type Json } from "../base/json.js";
 import { canonical } from "../history/canonical.js";
 
 /** Whether a read selects a row. A key that holds null has no row. */
-export type Predicate = (key: string, value: Json) => boolean;
+export interface Predicate {
+  (key: string, value: Json): boolean;
+  /** Of a range of texts: it selects no key outside. */
+  readonly bounds?: readonly [from: string | null, to: string | null];
+}
 
 /**
  * - `scan [from, to]`: the keys from `from` up to, but without, `to`. Numbers as bounds select numeric keys by size, texts
@@ -15,15 +19,17 @@ export type Predicate = (key: string, value: Json) => boolean;
  */
 export function parsePredicate(name: string, argument: Json): Predicate | null {
   const selects = name === "scan" ? parseRange(argument) : parseCondition(argument);
-  return selects && ((key, value) => value !== null && selects(key, value));
+  return selects && Object.assign((key: string, value: Json) => value !== null && selects(key, value), selects);
 }
 
 function parseRange(range: Json): Predicate | null {
   if (!isArray(range) || range.length !== 2) return null;
   const [from = null, to = null] = range;
-  const isOf = (type: string): boolean => range.every((bound) => bound === null || typeof bound === type);
-  if (isOf("string")) return (key) => (from === null || key >= from) && (to === null || key < to);
-  if (!isOf("number")) return null;
+  if ((from === null || typeof from === "string") && (to === null || typeof to === "string")) {
+    const selects = (key: string): boolean => (from === null || key >= from) && (to === null || key < to);
+    return Object.assign(selects, { bounds: [from, to] as const });
+  }
+  if (!range.every((bound) => bound === null || typeof bound === "number")) return null;
   return (key) => Number(key) >= Number(from ?? -Infinity) && Number(key) < Number(to ?? Infinity);
 }
 
@@ -40,9 +46,9 @@ function parseCondition(condition: Json): Predicate | null {
 
 export type Row = readonly [key: string, value: Json];
 
-/** The rows of an answer: a map from keys to values, a list of pairs, or null for none. null if it is something else. */
+/** The rows of an answer: a map from keys to values, or a list of pairs. null if it is something else, even null. */
 export function parseRows(answer: Json): readonly Row[] | null {
-  const pairs = answer === null ? [] : isObject(answer) ? Object.entries(answer) : answer;
+  const pairs = isObject(answer) ? Object.entries(answer) : answer;
   if (!isArray(pairs)) return null;
   const rows: Row[] = [];
   for (const pair of pairs) {
@@ -62,7 +68,8 @@ export function findPredicateProblem(name: string, argument: Json, answer: Json)
   if (parsePredicate(name, argument) === null)
     return `${what}: expected ${name === "scan" ? "[from, to]" : "true, [=, value], [<, n], [>, n] or [mod, m, rest]"}`;
   const rows = parseRows(answer);
-  if (rows === null) return `${what} returned ${canonical(answer).slice(0, 60)}, expected values by key`;
+  if (rows === null)
+    return `${what} returned ${canonical(answer).slice(0, 60)}, expected values by key ({} if there are none)`;
   const end = name === "scan" && isArray(argument) && argument[1] !== null ? nameKey(argument[1]!) : null;
   return rows.some(([key]) => key === end)
     ? `${what} returned its upper bound: if ranges include it, record the key after it as the bound`

@@ -18,7 +18,7 @@ export const isScan = ({ f }: Operation): boolean => f === "scan";
 
 /** `Model.problem` has validated both. */
 const rangeOf = (scan: Operation): Predicate => parsePredicate("scan", scan.value)!;
-const rowsOf = (scan: Operation): readonly Row[] => parseRows(scan.result)!;
+const rowsOf = (scan: Operation): readonly Row[] => (scan.type === "ok" ? parseRows(scan.result)! : []);
 
 /** `Model.partition`: null for scans and the keys in their ranges. */
 export function partitionByScans(operations: readonly Operation[]): (op: Operation) => string | null {

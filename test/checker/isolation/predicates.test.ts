@@ -79,6 +79,13 @@ test.each([
   expect(judge(inTurn("txn [[:insert :a 2]]", `txn ${change}`, `txn ${read}`)).details.anomalyTypes).toContain(type);
 });
 
+test("a scan that succeeded without an answer is refused, instead of counting as empty", () => {
+  const after = (type: string) =>
+    `${inTurn("txn [[:insert :a 2]]")}\n${events("1 invoke txn [[:rp true nil]]", `1 ${type} txn [[:rp true nil]]`)}`;
+  expect(() => judge(after("ok"))).toThrow("rp true returned null, expected values by key ({} if there are none)");
+  expect(judge(after("info")).status).toBe("valid");
+});
+
 test("rows that were there at first are asked for, and must then be returned", () => {
   const text = inTurn(
     "txn [[:rp true nil] [:w :b 1]] -> [[:rp true {:a 5}] [:w :b 1]]",
