@@ -6,9 +6,10 @@
  * `repeats.ts` and `choices.ts` decide. Keys that never match are left out, because any of their versions will do.
  */
 
+import { countWhile } from "../base/lists.js";
 import { Ints } from "../history/growable.js";
 import { MISSED, NOTHING, OK, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
-import { nameKey } from "../model/predicate.js";
+import { nameKey, type Predicate } from "../model/predicate.js";
 import type { Findings } from "./finding.js";
 
 /** Whether the predicate of a read selects a version of a key: an element, or NOTHING for the initial one. */
@@ -22,9 +23,7 @@ export const selectsVersion = (history: TxnHistory, predicate: number, key: numb
 export function withMissedRows(history: TxnHistory): TxnHistory {
   if (history.predicates.size === 0) return history;
   const { txns, txnType, mopKind, mopKey, mopTarget, mopLength, predicates } = history;
-  const candidates = new Map(
-    [...predicates.keys()].map((predicate) => [predicate, findCandidates(history, predicate)]),
-  );
+  const candidates = findCandidates(history);
   const [kinds, keys, targets, lengths] = [new Ints(), new Ints(), new Ints(), new Ints()];
   const add = (kind: number, key: number, target: number, length: number): void => {
     kinds.push(kind);
@@ -57,14 +56,25 @@ export function withMissedRows(history: TxnHistory): TxnHistory {
   return { ...history, ...columns, mopLength: lengths.view(), mopStart, mopCount, hasRepeats: true };
 }
 
-/** The keys with a version that a predicate selects. */
-function findCandidates(history: TxnHistory, predicate: number): ReadonlySet<number> {
-  const found = new Set<number>();
-  for (let key = 0; key < history.keys; key++)
-    if (!history.predicates.has(key) && selectsVersion(history, predicate, key, NOTHING)) found.add(key);
-  for (const [element, key] of history.elementKey.entries())
-    if (!found.has(key) && selectsVersion(history, predicate, key, element)) found.add(key);
-  return found;
+/** For each predicate, the keys with a version that it selects. */
+function findCandidates(history: TxnHistory): ReadonlyMap<number, readonly number[]> {
+  const all = Array.from({ length: history.keys }, (_, key) => ({
+    key,
+    name: nameKey(history.keyName(key)),
+    versions: [history.initialValue?.(key) ?? null],
+  }));
+  for (const [element, key] of history.elementKey.entries()) all[key]!.versions.push(history.elementValue(element));
+  const rows = all.filter(({ key }) => !history.predicates.has(key)).sort((a, b) => (a.name < b.name ? -1 : 1));
+  const search = (selects: Predicate): readonly number[] => {
+    const [from, to] = (selects.bounds ?? []).map((bound) =>
+      bound === null ? undefined : countWhile(rows.length, (i) => rows[i]!.name < bound),
+    );
+    return rows
+      .slice(from, to)
+      .filter(({ name, versions }) => versions.some((value) => selects(name, value)))
+      .map(({ key }) => key);
+  };
+  return new Map([...history.predicates].map(([predicate, selects]) => [predicate, search(selects)]));
 }
 
 /** Finds rows that a read returned twice or although they do not match, and missed rows that matched all the time. */
