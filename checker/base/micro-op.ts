@@ -1,6 +1,6 @@
 /** Executes single micro-operations of transactions. */
 
-import { isArray, type Json, sameJson } from "./json.js";
+import { isArray, type Json, type JsonObject, sameJson } from "./json.js";
 
 /**
  * One operation of a transaction. A key that was never written is null, which counts as an empty list for `append`,
@@ -19,28 +19,32 @@ export type MicroOp =
   | readonly ["add", key: string, delta: number]
   | readonly ["add", key: string, delta: number, min: number]
   /** Removes the first element of a list. */
-  | readonly ["pop", key: string];
+  | readonly ["pop", key: string]
+  /** If the key does not exist, the whole transaction fails with `mismatch`. */
+  | readonly ["delete", key: string]
+  /** Reads the keys that exist from `from` up to, but without, `to`. */
+  | readonly ["scan", from: string, to: string];
 
-/**
- * A micro-operation in the reply: `r` with the value read, `pop` with the element removed (null: none), others
- * unchanged.
- */
-export type DoneMicroOp =
-  | readonly ["r" | "w" | "append" | "include" | "pop", key: string, value: Json]
-  | readonly ["add", key: string, delta: number]
-  | readonly ["add", key: string, delta: number, min: number];
+/** In the reply, `r` has the value read, `pop` the element removed (null: none), and `scan` the values by key. */
+export type DoneMicroOp = MicroOp | readonly ["r" | "pop" | "scan", key: string, found: Json];
 
-export type MicroOpResult =
+type MicroOpResult =
   | { readonly ok: true; readonly done: DoneMicroOp; readonly write: { readonly value: Json } | null }
   /** Why the operation cannot be applied. */
   | { readonly ok: false; readonly why: string };
 
 type Op<F extends MicroOp[0]> = Extract<MicroOp, readonly [F, ...Json[]]>;
 
+/** `seen`: the value of the key, or for a scan its rows. */
 export function runMicroOp(op: MicroOp, seen: Json): MicroOpResult {
   switch (op[0]) {
     case "r":
-      return { ok: true, done: ["r", op[1], seen], write: null };
+    case "scan":
+      return { ok: true, done: [op[0], op[1], seen], write: null };
+    case "delete":
+      return seen === null
+        ? { ok: false, why: `${op[1]} does not exist` }
+        : { ok: true, done: op, write: { value: null } };
     case "w":
       return { ok: true, done: op, write: { value: op[2] } };
     case "append":
@@ -55,13 +59,39 @@ export function runMicroOp(op: MicroOp, seen: Json): MicroOpResult {
   }
 }
 
-export function isWrite([f]: MicroOp): boolean {
-  return f !== "r";
+/** Runs a whole transaction on a state that does not change meanwhile. Returns why it fails, if it does. */
+export function runMicroOps(
+  ops: readonly MicroOp[],
+  state: { keys(): Iterable<string>; valueOf(key: string): Json },
+): { readonly results: readonly DoneMicroOp[]; readonly writes: ReadonlyMap<string, Json> } | string {
+  const results: DoneMicroOp[] = [];
+  const writes = new Map<string, Json>();
+  const read = (key: string): Json => (writes.has(key) ? writes.get(key)! : state.valueOf(key));
+  for (const op of ops) {
+    const ran = runMicroOp(op, op[0] === "scan" ? scanRows(op, [state.keys(), writes.keys()], read) : read(op[1]));
+    if (!ran.ok) return ran.why;
+    if (ran.write !== null) writes.set(op[1], ran.write.value);
+    results.push(ran.done);
+  }
+  return { results, writes };
 }
+
+/** The result of a scan. `keys`: all that may exist. */
+export function scanRows(op: Op<"scan">, keys: readonly Iterable<string>[], read: (key: string) => Json): JsonObject {
+  const found: string[] = [];
+  for (const some of keys) for (const key of some) if (isInRange(op, key) && read(key) !== null) found.push(key);
+  return Object.fromEntries(found.sort().map((key) => [key, read(key)]));
+}
+
+export const isInRange = ([, from, to]: Op<"scan">, key: string): boolean => from <= key && key < to;
+
+export const isWrite = ([f]: MicroOp): boolean => f !== "r" && f !== "scan";
+
+export const isReadOnlyTxn = (ops: readonly MicroOp[]): boolean => !ops.some(isWrite);
 
 /** Whether the result depends on the current value. Such an operation takes two steps: a read, then a write. */
 export function isReadThenWrite([f]: MicroOp): boolean {
-  return f === "add" || f === "pop" || f === "include";
+  return f === "add" || f === "pop" || f === "include" || f === "delete";
 }
 
 function append(op: Op<"append">, seen: Json): MicroOpResult {

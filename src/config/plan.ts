@@ -201,15 +201,20 @@ function createWorkload(
 }
 
 /** The names of kvtest's workloads that the client of the database supports. */
-export const listWorkloads = (support: Pick<DatabaseSupport, "operations" | "transactions">): readonly string[] =>
+export const listWorkloads = (
+  support: Pick<DatabaseSupport, "operations" | "transactions" | "scans">,
+): readonly string[] =>
   [...WORKLOADS].filter(([, preset]) => findMissingMethods(preset(), support).length === 0).map(([name]) => name);
 
 function findMissingMethods(
   workload: Workload,
-  { operations, transactions }: Pick<DatabaseSupport, "operations" | "transactions">,
+  { operations, transactions, scans = false }: Pick<DatabaseSupport, "operations" | "transactions" | "scans">,
 ): readonly string[] {
-  const isListed = transactions?.includes(workload.check?.name ?? workload.name) !== false;
-  return listMethods(workload).filter((method) => !operations.includes(method) || (method === "transact" && !isListed));
+  const isListed = transactions?.some((name) => name === workload.name || name === workload.check?.name) !== false;
+  const missing = listMethods(workload).filter(
+    (method) => !operations.includes(method) || (method === "transact" && !isListed),
+  );
+  return missing.length === 0 && workload.scans === true && !scans ? ["scans"] : missing;
 }
 
 function explainUnsupportedWorkload(workload: Workload, database: ConfiguredDatabase): string | null {

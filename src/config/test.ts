@@ -65,6 +65,7 @@ const INHERITED = [
   "check",
   "methods",
   "mapping",
+  "scans",
   "keysOf",
   "hasConverged",
   "requiredIsolation",

@@ -80,6 +80,8 @@ export interface PreparedPrograms {
 export interface DatabaseSupport {
   /** The methods of its client, such as read, write, cas, transact and dump. */
   readonly operations: readonly string[];
+  /** Whether its transactions can scan and delete. Default: false. */
+  readonly scans?: boolean;
   /** Why it lacks an operation, if other settings would give it. */
   readonly lacks?: { readonly [operation: string]: string };
   /** The workloads that `transact` supports. Absent: all. */

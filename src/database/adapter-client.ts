@@ -1,5 +1,6 @@
 /** Runs the operations of a test through the `DatabaseClient` of an external database, and maps its errors to completions. */
 
+import { isObject } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { Json } from "../../checker/history/event.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
@@ -19,7 +20,8 @@ import {
 import { runForeignCode } from "./foreign-code.js";
 import type { Invocation } from "../workload/generator.js";
 import type { LockRequest } from "../workload/lock.js";
-import { isReadOnlyTxn, type TxnMapping, type TxnStep } from "../workload/txn.js";
+import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
+import type { TxnMapping } from "../workload/txn.js";
 import type { OperationKinds } from "../workload/workload.js";
 
 export interface AdapterClientOptions {
@@ -174,21 +176,34 @@ export async function awaitConnected(connected: Promise<void>, time: Time): Prom
 
 async function transact(
   client: DatabaseClient,
-  steps: readonly TxnStep[],
+  steps: readonly MicroOp[],
   keyPrefix: string,
   signal: AbortSignal,
 ): Promise<readonly Json[]> {
   if (client.transact === undefined) throw new DefiniteError("unsupported", "the database client has no transact");
-  // Only the key changes, so each step keeps its type.
-  const prefixed = steps.map((step) => step.with(1, keyPrefix + step[1]) as unknown as TxnStep);
+  const prefixed = steps.map((step): MicroOp => {
+    if (step[0] === "scan") return ["scan", keyPrefix + step[1], keyPrefix + step[2]];
+    // Only the key changes, so each step keeps its type.
+    return step.with(1, keyPrefix + step[1]) as unknown as MicroOp;
+  });
   const results = await client.transact(prefixed, { signal });
   if (!Array.isArray(results) || results.length !== steps.length)
     throw new Error(`invalid result of transact (expected ${steps.length} steps): ${JSON.stringify(results)}`);
   return results.map((result: Json, i) => {
     if (!Array.isArray(result)) throw new Error(`invalid result of a step: ${JSON.stringify(result)}`);
     const [f, , ...rest] = result as readonly Json[];
+    if (f === "scan") return [f, steps[i]![1], removeKeyPrefix(rest[0], keyPrefix)];
     return [f ?? null, steps[i]?.[1] ?? null, ...rest.map(requireJson)];
   });
+}
+
+/** A row without the prefix is outside the range. It keeps its key, so that the checker sees it. */
+function removeKeyPrefix(rows: Json | undefined, prefix: string): Json {
+  if (rows === undefined || !isObject(rows))
+    throw new Error(`invalid result of a scan (expected values by key): ${JSON.stringify(rows)}`);
+  return Object.fromEntries(
+    Object.entries(rows).map(([key, value]) => [key.startsWith(prefix) ? key.slice(prefix.length) : key, value]),
+  );
 }
 
 /** Often a field that the response of the database lacks, for example because it is an error. */

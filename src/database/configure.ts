@@ -161,6 +161,7 @@ export function describeDefinitionSupport(
   return {
     operations: listOperations(definition),
     transactions: definition.workloads,
+    scans: definition.scans,
     faults: attach
       ? describeAttachedSupport(actions, hasLeader)
       : describeProcessSupport({

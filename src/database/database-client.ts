@@ -3,7 +3,7 @@
 import type { Json } from "../../checker/history/event.js";
 import type { Exchange } from "../core/client.js";
 import type { ERRORS } from "../core/outcome.js";
-import type { TxnStep } from "../workload/txn.js";
+import type { MicroOp } from "../../checker/base/micro-op.js";
 
 /** Passed to every operation. */
 export interface OperationOptions {
@@ -32,11 +32,11 @@ export interface DatabaseClient {
   /** Throws DefiniteError("mismatch") when the current value is not `from`. Without this method the test sends writes instead. */
   cas?(key: string, from: Json, to: Json, options: OperationOptions): Promise<void>;
   /**
-   * Executes the steps as one transaction and resolves with their results: `["r", key, value]` and `["pop", key, element]`
-   * with the value that was found, the other steps as they were given. `runSteps` does this on top of reads and writes.
+   * Executes the steps as one transaction and resolves with their results: `["r", key, value]`, `["pop", key, element]` and
+   * `["scan", from, rows]` with what was found, the other steps as they were given. `runSteps` does this on top of reads and writes.
    * Throw DefiniteError("conflict") when the transaction was aborted. Required for all workloads but registers.
    */
-  transact?(steps: readonly TxnStep[], options: OperationOptions): Promise<readonly Json[]>;
+  transact?(steps: readonly MicroOp[], options: OperationOptions): Promise<readonly Json[]>;
   /**
    * The local state of the node, key -> value, read without asking other nodes. Required for the convergence check. All keys of
    * the run begin with `prefix`; others are ignored, and should not be read.

@@ -217,6 +217,7 @@ const databaseDefinition = z
     prepare: code.exactOptional(),
     cleanUp: code.exactOptional(),
     maintain: code.exactOptional(),
+    scans: z.boolean().exactOptional(),
     workloads: z
       .array(z.enum([...WORKLOADS.keys()]))
       .min(1)

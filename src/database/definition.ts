@@ -137,6 +137,8 @@ export interface DatabaseDefinition<F extends string = never> extends ClusterDef
   readonly maintain?: (node: NamedAddress) => Promise<string | null>;
   /** The workloads that `transact` supports, such as ["total-queue"]. Default: all. */
   readonly workloads?: readonly string[];
+  /** Whether `transact` has the steps `scan` and `delete`, for the workload `scan`. Default: false. */
+  readonly scans?: boolean;
   readonly promises?: Promises;
   readonly campaign?: CampaignOffer;
   /** Take the programs from this container image, such as "postgres:17". */

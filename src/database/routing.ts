@@ -9,7 +9,8 @@ import { type DatabaseDefinition, listOperations } from "./definition.js";
 import { PROBE_PREFIX } from "../run/await-replicas.js";
 import type { Invocation } from "../workload/generator.js";
 import { microOpMapping } from "../workload/micro-ops.js";
-import { isReadOnlyTxn, type TxnMapping } from "../workload/txn.js";
+import { isReadOnlyTxn } from "../../checker/base/micro-op.js";
+import type { TxnMapping } from "../workload/txn.js";
 
 interface RoutingOptions {
   readonly definition: DatabaseDefinition;

@@ -150,6 +150,7 @@ function describeStoreSupport(
       ...(mode.cas === "none" ? [] : ["cas"]),
       ...(obstacle === null ? ["transact"] : []),
     ],
+    scans: true,
     lacks: {
       cas: `--mode ${protocol.mode} has no compare-and-set`,
       transact: obstacle

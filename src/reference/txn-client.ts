@@ -1,7 +1,8 @@
 /** Client for transactions on the reference store in leader mode without failover. */
 
 import type { Invocation } from "../workload/generator.js";
-import { type TxnMapping, isReadOnlyTxn, type TxnStep } from "../workload/txn.js";
+import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
+import type { TxnMapping } from "../workload/txn.js";
 import type { Request } from "./server/protocol/wire.js";
 import type { Client, Completion } from "../core/client.js";
 import type { Channel, Dial } from "./connection.js";
@@ -31,7 +32,7 @@ export class TxnClient implements Client {
     return this.#nodeFor(this.#options.mapping.steps(f, value));
   }
 
-  #nodeFor(ops: readonly TxnStep[]): string {
+  #nodeFor(ops: readonly MicroOp[]): string {
     const { leader, readFrom = leader } = this.#options;
     return isReadOnlyTxn(ops) ? readFrom : leader;
   }

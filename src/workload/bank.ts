@@ -6,7 +6,8 @@ import { option, integer, ON_OFF, type Values } from "../option.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { finalObjectReads, objectWorkload, op, unknownOperation } from "./objects.js";
-import { resultAt, type TxnMapping, type TxnStep } from "./txn.js";
+import type { MicroOp } from "../../checker/base/micro-op.js";
+import { resultAt, type TxnMapping } from "./txn.js";
 import { defineWorkload } from "./workload.js";
 
 const OPTIONS = {
@@ -57,10 +58,10 @@ function bankMapping(config: AccountOptions): TxnMapping {
   const initialBalance = (account: string): number => (account === accounts[0] ? config.total : 0);
   return {
     steps: (f, value) => {
-      if (f === "read") return accounts.map((account): TxnStep => ["r", account, null]);
+      if (f === "read") return accounts.map((account): MicroOp => ["r", account, null]);
       if (f !== "transfer") throw unknownOperation("bank", f);
       const { from, to, amount } = parseTransfer(value);
-      const withdraw: TxnStep =
+      const withdraw: MicroOp =
         config.negativeBalances === true ? ["add", from, -amount] : ["add", from, -amount, -initialBalance(from) || 0];
       return [withdraw, ["add", to, amount]];
     },

@@ -5,7 +5,7 @@ import { integer, option, choice, type Values } from "../option.js";
 import { generateStatefulOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { readOf, txn, txnWorkload } from "./micro-ops.js";
-import type { TxnStep } from "./txn.js";
+import type { MicroOp } from "../../checker/base/micro-op.js";
 import { defineWorkload } from "./workload.js";
 
 const LENGTH = integer({ min: 1, max: 1000 });
@@ -76,7 +76,7 @@ function cycleOps(isList: boolean, config: CycleOptions, seed: number): Generato
     },
     op: (_, random, __, pool) => {
       const length = config.minTxnLength + uniformIndex(random("length"), span);
-      const steps: TxnStep[] = [];
+      const steps: MicroOp[] = [];
       let { slots, next } = pool;
       for (let i = 0; i < length; i++) {
         const at = slotOf(random(`key ${i}`));

@@ -6,7 +6,8 @@ import type { Op, Random } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { andThen } from "./sequence.js";
 import { eachThread } from "./threads.js";
-import type { TxnMapping, TxnStep } from "./txn.js";
+import type { MicroOp } from "../../checker/base/micro-op.js";
+import { resultAt, type TxnMapping } from "./txn.js";
 import type { WorkloadParts } from "./workload.js";
 
 export const txnWorkload = (generate: (seed: number) => Generator): WorkloadParts => ({
@@ -16,19 +17,30 @@ export const txnWorkload = (generate: (seed: number) => Generator): WorkloadPart
   keysOf: ({ value }) => txnKeys(value),
 });
 
-/** The value of the operation is the transaction itself. */
+/** The value of the operation is the transaction itself, except that a scan is `["scan", [from, to], rows]`. */
 export const microOpMapping: TxnMapping = {
   steps: (_, value) => {
     if (!Array.isArray(value))
       throw new Error(`invalid transaction: ${JSON.stringify(value)} (expected a list of steps)`);
     // The generators below created the steps.
-    return value as readonly TxnStep[];
+    return (value as readonly RecordedStep[]).map((step) => (step[0] === "scan" ? ["scan", ...step[1]] : step));
   },
-  result: (_, __, done) => done,
+  result: (_, value, done) =>
+    done.map((step, i) => {
+      // `steps` has validated the value.
+      const asked = (value as readonly RecordedStep[])[i];
+      return asked?.[0] === "scan" ? ["scan", asked[1], resultAt(done, i)] : step;
+    }),
 };
 
-export const txn = (steps: readonly TxnStep[]): Op => ({ f: "txn", key: null, value: steps });
-export const readOf = (key: string): TxnStep => ["r", key, null];
+type RecordedStep = Exclude<MicroOp, readonly ["scan", ...Json[]]> | readonly ["scan", readonly [string, string], null];
+
+export const txn = (steps: readonly MicroOp[]): Op => ({
+  f: "txn",
+  key: null,
+  value: steps.map((step): RecordedStep => (step[0] === "scan" ? ["scan", [step[1], step[2]], null] : step)),
+});
+export const readOf = (key: string): MicroOp => ["r", key, null];
 
 /** Keys per final transaction. */
 const FINAL_KEYS = 8;

@@ -10,6 +10,7 @@ import { log } from "./log.js";
 import { monotonic } from "./monotonic.js";
 import { queue, totalQueue } from "./queues.js";
 import { register, uniqueRegister } from "./register.js";
+import { scan } from "./scan.js";
 import { eventualSet, set, setFull } from "./sets.js";
 import { uniqueIds } from "./unique-ids.js";
 import { watch } from "./watch.js";
@@ -26,6 +27,7 @@ export const workloads = {
   uniqueRegister,
   listAppend,
   rwRegister,
+  scan,
   bank,
   longFork,
   causalReverse,

@@ -4,7 +4,8 @@ import type { Json } from "../../checker/history/event.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { finalObjectReads, objectWorkload, op, unknownOperation } from "./objects.js";
-import { resultAt, type TxnMapping, type TxnStep } from "./txn.js";
+import type { MicroOp } from "../../checker/base/micro-op.js";
+import { resultAt, type TxnMapping } from "./txn.js";
 import { defineWorkload } from "./workload.js";
 
 const defineSet = (name: "set" | "set-full" | "eventual-set", operations: string, finds: string) =>
@@ -35,7 +36,7 @@ const partOf = (element: Json): string =>
 
 const setMapping: TxnMapping = {
   steps: (f, value) => {
-    if (f === "read") return Array.from({ length: PARTS }, (_, i): TxnStep => ["r", `set${i}`, null]);
+    if (f === "read") return Array.from({ length: PARTS }, (_, i): MicroOp => ["r", `set${i}`, null]);
     if (f !== "add") throw unknownOperation("set", f);
     return [["include", partOf(value), value]];
   },

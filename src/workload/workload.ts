@@ -35,6 +35,8 @@ export interface Workload<F extends string = string> {
   readonly methods?: readonly string[];
   /** Maps operations to transactions. Absent: the client has a method for each. */
   readonly mapping?: TxnMapping;
+  /** Whether the transactions have the steps `scan` and `delete`, which not every client supports. */
+  readonly scans?: boolean;
   /** The keys that an operation uses, for `final`. Default: its own key. */
   readonly keysOf?: (event: OpEvent) => readonly string[];
   /** If present, `final` is one read per thread, which is repeated until their results satisfy this. */
@@ -88,7 +90,7 @@ export type WorkloadPreset<Shape extends Options = Options> = Preset<Shape, Work
   Pick<WorkloadDefinition<Shape>, "operations" | "finds" | "findProblems">;
 
 export function defineWorkload<Shape extends Options>(
-  name: CheckableWorkload["name"],
+  name: string,
   { options: shape, create, ...about }: WorkloadDefinition<Shape>,
 ): WorkloadPreset<Shape> {
   const preset = createPreset(name, shape, (values): Workload<never> => {

@@ -63,6 +63,27 @@ for (const [expected, run] of [
     },
   );
 
+test.skipIf(missingFor("postgres"))(
+  "PostgreSQL has predicate write skew at repeatable read, and none at serializable",
+  async () => {
+    const flags = ["--db", "postgres", "--nodes", "1", "--workload", "scan", "--expect", "serializable"];
+    const runAt = (isolation: string) => (seed: number) =>
+      runDatabase(seed, ...flags, "--isolation", isolation, "--rate", "500", "--time-limit", "3");
+    // Write skew on rows that were returned is called G2-item.
+    const hasSkew = ({ because }: { readonly because: string }) => /not serializable: [^.]*G2[,.]/.test(because);
+    const weak = await repeatUntil(hasSkew, runAt("repeatable-read"), 1);
+    expect([weak.status, hasSkew(weak)], weak.because).toEqual(["invalid", true]);
+    const strong = await repeatUntil(isDecided, runAt("serializable"), 1);
+    expect(strong.status, strong.because).toBe("valid");
+  },
+);
+
+test.skipIf(missingFor("etcd"))("transactions with scans are strictly serializable on etcd", async () => {
+  const flags = ["--db", "etcd", "--nodes", "1", "--workload", "scan", "--time-limit", "3"];
+  const { status, because } = await repeatUntil(isDecided, (seed) => runDatabase(seed, ...flags), 1);
+  expect(status, because).toBe("valid");
+});
+
 test.skipIf(missingFor("redis"))("a Redis server stays linearizable while it rewrites its log", async () => {
   const flags = ["--db", "redis", "--set", "failover=none", "--nodes", "1", "--nemesis", "maintenance"];
   const { status, claims, because } = await repeatUntil(

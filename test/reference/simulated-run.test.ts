@@ -19,6 +19,32 @@ const simulateFlags = (flags: object): Promise<JudgedHistory> =>
 const verdictOf = ({ verdict }: JudgedHistory, checker: string): string | undefined =>
   verdict.verdicts.find((one) => one.checker === checker)?.status;
 
+describe("the workload scan", () => {
+  const simulateScans = (flags: object) => simulateFlags({ workload: "scan", timeLimit: "2", seed: "1", ...flags });
+
+  test.each([
+    { isolation: "serializable" },
+    { isolation: "repeatable-read" },
+    { isolation: "snapshot-isolation" },
+    { isolation: "read-committed" },
+    { isolation: "read-uncommitted" },
+    { mode: "raft" },
+    { set: { failover: "fenced" } },
+  ])("finds the promised level with %j", async (flags) => {
+    const run = await simulateScans({ ...flags, nemesis: "kill", nemesisInterval: "1" });
+    expect(run.history.operations.filter(({ type }) => type === "ok").length).toBeGreaterThan(50);
+    expect([verdictOf(run, "isolation"), verdictOf(run, "converges")]).toEqual(["valid", "valid"]);
+  });
+
+  test("tells repeatable read from serializable, which list-append cannot", async () => {
+    const flags = { isolation: "repeatable-read", expect: "serializable" };
+    expect((await simulateScans(flags)).verdict.because).toMatch(
+      /not serializable: G(2|-single)[,.].* did not return /,
+    );
+    expect(verdictOf(await simulateScans({ ...flags, workload: "list-append" }), "isolation")).toBe("valid");
+  });
+});
+
 describe("a simulated run", () => {
   for (const mode of ["leader", "sequencer", "abd", "raft"])
     test(`of mode ${mode} is valid under partition,kill,pause with two seeds`, async () => {

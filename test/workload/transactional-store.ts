@@ -3,7 +3,8 @@
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { StoreReply, SimulatedStore } from "./simulate-generator.js";
 import { uniformIndex, draw } from "../../checker/base/random.js";
-import { type TxnMapping, isReadOnlyTxn, type TxnStep } from "../../src/workload/txn.js";
+import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
+import type { TxnMapping } from "../../src/workload/txn.js";
 
 export interface TxnStoreOptions {
   readonly seed: number;
@@ -60,10 +61,10 @@ export function transactionalStore(options: TxnStoreOptions): SimulatedStore {
     const steps = dialect.steps(op.f, op.value);
     const base = planted === "stale" ? drawCommit(n, "world/moment") : commits;
     const commitOf = (key: string): number => (planted === "fractured" ? drawCommit(n, `world/moment ${key}`) : base);
-    const done = applySteps(steps, (key) => readAt(key, commitOf(key)));
+    const done = applySteps(steps, versions, (key) => readAt(key, commitOf(key)));
     if (done === null) return { type: "fail", value: op.value, error: "mismatch: simulated" };
     if (planted !== "forgotten") commit(done.writes);
-    if (planted === "repeated") commit(applySteps(steps, (key) => readAt(key, commits))?.writes ?? new Map());
+    if (planted === "repeated") commit(applySteps(steps, versions, (key) => readAt(key, commits))?.writes ?? new Map());
     if (planted === "aborted" && done.writes.size > 0)
       return { type: "fail", value: op.value, error: "conflict: simulated" };
     return { type: "ok", value: dialect.result(op.f, op.value, done.answers) };
@@ -86,7 +87,8 @@ export function transactionalStore(options: TxnStoreOptions): SimulatedStore {
 
 /** Applies the steps to a state. Returns null if a step fails. */
 function applySteps(
-  steps: readonly TxnStep[],
+  steps: readonly MicroOp[],
+  stored: ReadonlyMap<string, unknown>,
   read: (key: string) => Json,
 ): { readonly writes: Writes; readonly answers: readonly Json[] } | null {
   const writes = new Map<string, Json>();
@@ -96,7 +98,15 @@ function applySteps(
     const held = writes.has(key) ? writes.get(key)! : read(key);
     const list: readonly Json[] = Array.isArray(held) ? held : [];
     if (f === "r") answers.push([f, key, held]);
-    else if (f === "w") writes.set(key, step[2]);
+    else if (f === "scan") {
+      const keys = [...stored.keys(), ...writes.keys()].filter((one) => one >= key && one < step[2]);
+      const rows = keys.map((one) => [one, writes.has(one) ? writes.get(one)! : read(one)] as const);
+      answers.push([f, key, Object.fromEntries(rows.filter(([, value]) => value !== null))]);
+    } else if (f === "delete") {
+      if (held === null) return null;
+      writes.set(key, null);
+      answers.push(step);
+    } else if (f === "w") writes.set(key, step[2]);
     else if (f === "append") writes.set(key, [...list, step[2]]);
     else if (f === "include") {
       if (!list.includes(step[2])) writes.set(key, [...list, step[2]]);

@@ -33,6 +33,7 @@ export const etcd = defineKnownDatabase("etcd", {
     { flags: "--nemesis kill --target all", found: null },
     { flags: "--nemesis remove,partition", found: null },
     { flags: "--workload list-append --nemesis partition,pause", found: null },
+    { flags: "--workload scan --nemesis partition,kill", found: null },
     { flags: "--set reads=serializable --expect linearizable --nemesis partition", found: "stale reads" },
     { flags: "--workload watch --nemesis partition,kill", found: null },
     { flags: "--workload lock --nemesis partition,kill,pause", found: null },
@@ -95,6 +96,7 @@ export const etcd = defineKnownDatabase("etcd", {
         AbortSignal.timeout(CHANGE_TIMEOUT_MS),
       )),
     maintain: compact,
+    scans: true,
     promises: reads === "serializable" ? { registers: null, transactions: "serializable" } : {},
     client: ({ host, port }) => createClient(`http://${host}:${port}/v3/`, reads === "serializable"),
   }),
@@ -188,24 +190,35 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
       const { succeeded } = await txn({ compare: [isCurrent], success: [{ request_put: put(key, to) }] }, signal);
       if (succeeded !== true) throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
     },
-    // Reads all keys at one revision, and writes only if none of them has changed since.
+    // Reads all keys and ranges at one revision, and writes only if none of them has changed since.
     transact: async (steps, { signal }) => {
-      const keys = [...new Set(steps.map(([, key]) => key))];
-      const reads = keys.map((key) => ({ request_range: { key: encode(key), serializable } }));
-      const { responses = [] } = await txn({ success: reads }, signal).catch((error: unknown) => {
+      const keys = new Set(steps.flatMap(([f, key]) => (f === "scan" ? [] : key)));
+      const ranges = steps.flatMap((step) =>
+        step[0] === "scan" ? { key: encode(step[1]), range_end: encode(step[2]) } : [],
+      );
+      const wanted = [...[...keys].map((key) => ({ key: encode(key) })), ...ranges];
+      const reads = wanted.map((one) => ({ request_range: { ...one, serializable } }));
+      const { header, responses = [] } = await txn({ success: reads }, signal).catch((error: unknown) => {
         throw new DefiniteError("unreachable", `nothing was written: ${String(error)}`);
       });
-      const entries = keys.map((_, i) => responses[i]?.response_range?.kvs?.[0] ?? null);
-      const values = entries.map((entry) => (entry === null ? null : valueOf(entry)));
-      const { results, writes } = applySteps(steps, new Map(keys.map((key, i) => [key, values[i] ?? null])));
+      const entries = new Map(
+        responses.flatMap((one) => one.response_range?.kvs ?? []).map((entry) => [decode(entry.key), entry]),
+      );
+      const { results, writes } = applySteps(steps, new Map([...entries].map(([key, entry]) => [key, valueOf(entry)])));
       if (writes.size === 0) return results;
-      const compare = keys.map((key, i) => ({
-        key: encode(key),
-        target: "MOD",
-        result: "EQUAL",
-        mod_revision: entries[i]?.mod_revision ?? "0",
-      }));
-      const success = [...writes].map(([key, value]) => ({ request_put: put(key, value) }));
+      const compare = [
+        ...[...new Set([...keys, ...entries.keys()])].map((key) => ({
+          key: encode(key),
+          target: "MOD",
+          result: "EQUAL",
+          mod_revision: entries.get(key)?.mod_revision ?? "0",
+        })),
+        // Finds inserts. A comparison of a range does not see the keys that were deleted.
+        ...ranges.map((one) => ({ ...one, target: "MOD", result: "LESS", mod_revision: Number(header.revision) + 1 })),
+      ];
+      const success = [...writes].map(([key, value]) =>
+        value === null ? { request_delete_range: { key: encode(key) } } : { request_put: put(key, value) },
+      );
       const { succeeded } = await txn({ compare, success }, signal);
       if (succeeded !== true) throw new DefiniteError("conflict", "another transaction changed a key");
       return results;

@@ -13,7 +13,7 @@ import {
   runSteps,
   type WatchOptions,
 } from "../definition.js";
-import { isReadOnlyTxn } from "../../workload/txn.js";
+import { isReadOnlyTxn } from "../../../checker/base/micro-op.js";
 
 export const DATABASE = "kvtest";
 export const COLLECTION = "kvtest_data";

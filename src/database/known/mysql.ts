@@ -52,6 +52,11 @@ export const mysql = defineKnownDatabase("mysql", {
       flags: "--nodes 1 --workload list-append --isolation repeatable-read --expect repeatable-read",
       found: "lost updates, write skew, and reads that do not repeat",
     },
+    { flags: "--nodes 1 --workload scan", found: null },
+    {
+      flags: "--nodes 1 --workload scan --isolation repeatable-read --expect serializable",
+      found: "predicate write skew",
+    },
     {
       flags: "--nodes 2 --set replication=semi-sync,reads=any --expect linearizable",
       found: "stale reads: replicas acknowledge a commit before they apply it",
@@ -82,6 +87,7 @@ export const mysql = defineKnownDatabase("mysql", {
         underFaults: flushLog === "1",
       },
       client: (at) => createSqlClient(() => openMysqlSession(at, isolation), MYSQL_DIALECT),
+      scans: true,
       run: RUN_DEFAULTS,
       // There is no failover. A restart takes about as long.
       campaign: {

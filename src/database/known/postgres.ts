@@ -49,6 +49,12 @@ export const postgres = defineKnownDatabase("postgres", {
       flags: "--workload list-append --isolation read-committed --expect snapshot-isolation",
       found: "lost updates",
     },
+    { flags: "--nodes 1 --workload scan --nemesis kill", found: null },
+    { flags: "--nodes 1 --workload scan --isolation repeatable-read", found: null },
+    {
+      flags: "--nodes 1 --workload scan --isolation repeatable-read --expect serializable",
+      found: "predicate write skew",
+    },
   ],
   define: (settings): DatabaseDefinition => {
     const { isolation, reads, synchronous_commit: synchronousCommit, deadlock_timeout } = settings;
@@ -89,6 +95,7 @@ export const postgres = defineKnownDatabase("postgres", {
           () => openPostgresSession({ host, port, isolation, password: password.forClient() }),
           POSTGRES_DIALECT,
         ),
+      scans: true,
       run: RUN_DEFAULTS,
       campaign: {
         // There is no failover. A restart takes about as long.

@@ -18,7 +18,7 @@ import {
   type Promises,
 } from "../definition.js";
 import { setting } from "../../option.js";
-import { isReadOnlyTxn, type TxnStep } from "../../workload/txn.js";
+import { isReadOnlyTxn, type MicroOp } from "../../../checker/base/micro-op.js";
 import { Password, RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
 import { RedisConnection, type RedisReply } from "./redis-connection.js";
 import { ReusedConnection } from "./reused-connection.js";
@@ -279,7 +279,7 @@ function createClient(open: () => Promise<RedisConnection>, { reads, wait }: Set
       throw new Error(`${String(confirmed)} of ${wait} replicas confirmed the write`);
   };
   /** EXEC fails if a watched key has changed since it was read. */
-  const runTransaction = async (session: RedisConnection, steps: readonly TxnStep[]): Promise<readonly Json[]> => {
+  const runTransaction = async (session: RedisConnection, steps: readonly MicroOp[]): Promise<readonly Json[]> => {
     const keys = [...new Set(steps.map(([, key]) => key))];
     await session.send("WATCH", ...keys);
     const replies = await Promise.all(keys.map((key) => session.send(...readCommand(key))));

@@ -9,7 +9,7 @@ import {
   runSteps,
   type TransactionAccess,
 } from "../definition.js";
-import { isReadOnlyTxn } from "../../workload/txn.js";
+import { isReadOnlyTxn } from "../../../checker/base/micro-op.js";
 import { ReusedConnection } from "./reused-connection.js";
 
 interface SqlResult {
@@ -57,6 +57,8 @@ function decode(text: unknown): Json {
   return JSON.parse(text === "" || text.startsWith(",") ? `[${text.slice(1)}]` : text) as Json;
 }
 
+const toValues = ({ rows }: SqlResult) => Object.fromEntries(rows.map(({ k, v }) => [String(k), decode(v)]));
+
 /**
  * @param open connects to the node, or throws DefiniteError("unreachable")
  * @param openLocal the same for reading the state of the node, whatever its role
@@ -87,6 +89,8 @@ export function createSqlClient(
       read: async (key) => decode((await query(`select v from ${TABLE} where k = ?`, key)).rows[0]?.["v"]),
       write: async (key, value) => void (await query(`${insert} ${onConflict.replace}`, key, encode(value))),
       append: async (key, element) => void (await query(`${insert} ${onConflict.append}`, key, encode([element]))),
+      scan: async (from, to) => toValues(await query(`select k, v from ${TABLE} where k >= ? and k < ?`, from, to)),
+      delete: async (key) => (await query(`delete from ${TABLE} where k = ?`, key)).changed > 0,
     } satisfies Required<TransactionAccess> & Pick<SqlSession, "query">;
   };
   const current = async () => access(await connection.get());
@@ -124,10 +128,8 @@ export function createSqlClient(
     },
     dump: async ({ prefix }) => {
       const session = await openLocal();
-      const { rows } = await session
-        .query(`select k, v from ${TABLE} where k like ?`, `${prefix}%`)
-        .finally(() => session.close());
-      return Object.fromEntries(rows.map(({ k, v }) => [String(k), decode(v)]));
+      const all = session.query(`select k, v from ${TABLE} where k like ?`, `${prefix}%`);
+      return toValues(await all.finally(() => session.close()));
     },
     close: () => connection.close(),
   };

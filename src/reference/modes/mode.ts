@@ -76,7 +76,7 @@ export const MODE_OPTIONS = {
   }),
   isolation: option(
     "serializable (default), snapshot-isolation, ...",
-    choice(["serializable", "snapshot-isolation", "read-committed", "read-uncommitted"]),
+    choice(["serializable", "repeatable-read", "snapshot-isolation", "read-committed", "read-uncommitted"]),
     { placeholder: "<level>", group: "Cluster:" },
   ),
 };

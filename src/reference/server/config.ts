@@ -151,7 +151,13 @@ const MODES: { readonly [mode in ProtocolConfig["mode"]]: (fields: Fields) => vo
     fields.optional("compactAfter", () => fields.within("compactAfter", 1, Number.MAX_SAFE_INTEGER));
     fields.optional("failover", () => fields.failover());
     fields.optional("isolation", () =>
-      fields.oneOf("isolation", ["serializable", "snapshot-isolation", "read-committed", "read-uncommitted"]),
+      fields.oneOf("isolation", [
+        "serializable",
+        "repeatable-read",
+        "snapshot-isolation",
+        "read-committed",
+        "read-uncommitted",
+      ]),
     );
   },
   quorum: (fields) => {

@@ -125,7 +125,10 @@ function microOpProblem(op: readonly Json[]): string | null {
         typeof value === "number" && (op.length === 3 || (op.length === 4 && typeof min === "number")),
       );
     case "pop":
-      return expect(MICRO_OPS.pop, op.length === 2);
+    case "delete":
+      return expect(MICRO_OPS[f], op.length === 2);
+    case "scan":
+      return expect(MICRO_OPS.scan, op.length === 3 && isKey(value));
     default:
       return expect(MICRO_OPS[f as "w" | "append" | "include"], op.length === 3);
   }
@@ -138,6 +141,8 @@ const MICRO_OPS = {
   include: '["include", key, element]',
   add: '["add", key, delta, min?]',
   pop: '["pop", key]',
+  delete: '["delete", key]',
+  scan: '["scan", from, to]',
 } as const;
 
 function isKey(key: Json | undefined): key is string {

@@ -39,11 +39,17 @@ export const listSettings = ({ options }: KnownDatabase): readonly string[] =>
   );
 
 const listSupported = (definition: DatabaseDefinition): readonly string[] =>
-  listWorkloads({ operations: listOperations(definition), transactions: definition.workloads });
+  listWorkloads({
+    operations: listOperations(definition),
+    transactions: definition.workloads,
+    scans: definition.scans,
+  });
 
 function describeWorkloads(definition: DatabaseDefinition): string {
   const workloads = listSupported(definition);
-  const basic = [...WORKLOADS].filter(([, preset]) => preset().methods === undefined).map(([name]) => name);
+  const basic = [...WORKLOADS]
+    .filter(([, preset]) => preset().methods === undefined && preset().scans !== true)
+    .map(([name]) => name);
   if (!basic.every((name) => workloads.includes(name))) return workloads.join(", ");
   return ["all of registers and transactions", ...workloads.filter((name) => !basic.includes(name))].join(", ");
 }

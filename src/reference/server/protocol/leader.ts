@@ -15,6 +15,7 @@
  * one message (P7 whole-transactions).
  */
 
+import { isReadOnlyTxn, runMicroOps } from "../../../../checker/base/micro-op.js";
 import type { Json, LeaderConfig, MicroOp, NodeName, Reply, Request } from "./wire.js";
 import { type BugName, bugChecker } from "./planted-bugs.js";
 import { ReplicationProgress } from "./replication-progress.js";
@@ -92,6 +93,7 @@ export class LeaderCore implements Core {
       members,
       hasRivalLeaders: this.#naive !== null,
       read: (key) => this.#versions.valueOf(key),
+      keys: () => [this.#versions.keys()],
       commit: (commit, nowMs, effects) => this.#commit(commit, nowMs, effects),
     });
   }
@@ -202,7 +204,7 @@ export class LeaderCore implements Core {
         break;
       case "txn":
         if (this.#isLeader) this.#transactions.start(id, request.ops, nowMs, effects);
-        else if (this.#config.readFrom === "any" && request.ops.every(isRead)) answer(this.#readLocally(request.ops));
+        else if (this.#config.readFrom === "any" && isReadOnlyTxn(request.ops)) answer(this.#readLocally(request.ops));
         else answer(this.#notLeader());
         break;
       case "voters":
@@ -219,7 +221,8 @@ export class LeaderCore implements Core {
 
   /** Reads a consistent state of this follower: only whole transactions (P7), but possibly stale. */
   #readLocally(ops: readonly MicroOp[]): Reply {
-    return { ok: true, value: ops.map(([, key]) => ["r", key, this.#versions.valueOf(key)]) };
+    const ran = runMicroOps(ops, this.#versions);
+    return typeof ran === "string" ? { ok: false, error: "mismatch", message: ran } : { ok: true, value: ran.results };
   }
 
   #write(id: number, key: string, value: Json, nowMs: number, effects: Effect[]): void {
@@ -397,8 +400,6 @@ export class LeaderCore implements Core {
     return health;
   }
 }
-
-const isRead = ([f]: MicroOp): boolean => f === "r";
 
 const DONE: Reply = { ok: true, value: null };
 

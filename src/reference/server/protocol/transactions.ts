@@ -11,19 +11,25 @@ import type { DoneMicroOp, Isolation, Json, MicroOp, Reply } from "./wire.js";
 import { sameJson } from "../../../../checker/base/json.js";
 import { draw } from "../../../../checker/base/random.js";
 import { Locks, type LocksChanged } from "./locks.js";
-import { isReadThenWrite, isWrite, runMicroOp } from "../../../../checker/base/micro-op.js";
+import { isInRange, isReadThenWrite, isWrite, runMicroOp, scanRows } from "../../../../checker/base/micro-op.js";
 import type { Effect, Members } from "./protocol.js";
 
 interface Level {
   /** What a read sees, unless its own transaction wrote the key. */
   readonly sees: "committed" | "committed at the start" | "uncommitted";
   readonly locks: "reads and writes" | "writes" | "nothing";
+  /** What a scan protects: its transaction is aborted when another one commits a write there. Default: nothing. */
+  readonly scans?: "range" | "rows";
 }
 
 /**
  * serializable: strict two-phase locking (Eswaran, Gray, Lorie and Traiger 1976, "The Notions of Consistency and
  * Predicate Locks in a Database System"). Nobody writes what a transaction has read or written until it ends, so the
- * transactions are equivalent to a serial execution in the order of their commits.
+ * transactions are equivalent to a serial execution in the order of their commits. Scans take no locks. Instead, a commit
+ * aborts those who have scanned one of its keys (forward validation: Härder 1984, "Observations on Optimistic Concurrency
+ * Control Schemes").
+ *
+ * repeatable-read: the same, but only for the rows that a scan returned, so there are phantoms (Berenson et al. 1995, table 2).
  *
  * snapshot-isolation: first committer wins (Berenson et al. 1995, "A Critique of ANSI SQL Isolation Levels", section 4.2). A
  * transaction is aborted if it wants to commit a key that was written since it started.
@@ -33,7 +39,8 @@ interface Level {
  * a value may have changed by the time the same transaction writes the key.
  */
 const LEVELS: { readonly [isolation in Isolation]: Level } = {
-  serializable: { sees: "committed", locks: "reads and writes" },
+  serializable: { sees: "committed", locks: "reads and writes", scans: "range" },
+  "repeatable-read": { sees: "committed", locks: "reads and writes", scans: "rows" },
   "snapshot-isolation": { sees: "committed at the start", locks: "nothing" },
   "read-committed": { sees: "committed", locks: "writes" },
   "read-uncommitted": { sees: "uncommitted", locks: "writes" },
@@ -49,6 +56,8 @@ interface Transaction {
   readonly writes: ReadonlySet<string>;
   readonly done: DoneMicroOp[];
   readonly written: Map<string, Json>;
+  /** For each of its scans, whether that protects a key. */
+  readonly scanned: ((key: string) => boolean)[];
   /** The value read by the first step of an operation that reads and then writes. */
   found: { readonly value: Json } | null;
   /** Original values of keys that others have replaced since it started. */
@@ -82,6 +91,8 @@ export interface TransactionsOptions {
   readonly hasRivalLeaders?: boolean;
   /** Returns the committed value. */
   readonly read: (key: string) => Json;
+  /** Lists that together have all keys with a committed value. */
+  readonly keys: () => readonly Iterable<string>[];
   /** Commits atomically. Must call `replacing` for each key. */
   readonly commit: (commit: TransactionCommit, nowMs: number, effects: Effect[]) => void;
 }
@@ -111,6 +122,7 @@ export class Transactions {
       writes: new Set(ops.filter(isWrite).map(([, key]) => key)),
       done: [],
       written: new Map(),
+      scanned: [],
       found: null,
       replaced: new Map(),
       expected: new Map(),
@@ -137,6 +149,7 @@ export class Transactions {
   /** Called before a single write. It does not wait: transactions that hold the key are aborted. */
   seize(key: string, nowMs: number, effects: Effect[]): void {
     this.#applyLockChanges(this.#locks.seize(key), `a single write needed ${key}`, { nowMs, effects });
+    this.#abortScanners(key, { nowMs, effects });
     this.#arm({ nowMs, effects });
   }
 
@@ -163,12 +176,17 @@ export class Transactions {
       this.#commit(txn, step);
       return;
     }
+    if (op[0] === "scan") {
+      this.#scan(txn, op);
+      this.#schedule(txn, step);
+      return;
+    }
     const [, key] = op;
     // An operation that reads and then writes takes two steps at every level. Others may run in between unless locks
     // prevent it.
     const writes = isWrite(op) && (txn.found !== null || !isReadThenWrite(op));
     if (!this.#lock(txn, key, writes, step)) return;
-    if (this.#options.isolation === "serializable") this.#expect(txn, key);
+    if (this.#level.locks === "reads and writes") this.#expect(txn, key);
     if (!writes && isWrite(op)) {
       txn.found = { value: this.#read(txn, key) };
       this.#schedule(txn, step);
@@ -188,6 +206,19 @@ export class Transactions {
     if (ran.write !== null) txn.written.set(key, ran.write.value);
     txn.done.push(ran.done);
     this.#schedule(txn, step);
+  }
+
+  #scan(txn: Transaction, op: MicroOp & readonly ["scan", string, string]): void {
+    const uncommitted = [...this.#active].map(({ written }) => written.keys());
+    const rows = scanRows(op, [...this.#options.keys(), ...uncommitted], (key) => this.#read(txn, key));
+    txn.done.push(["scan", op[1], rows]);
+    if (this.#level.scans === "range") txn.scanned.push((key) => isInRange(op, key));
+    if (this.#level.scans === "rows") txn.scanned.push((key) => Object.hasOwn(rows, key));
+  }
+
+  #abortScanners(key: string, step: Step): void {
+    const wounded = [...this.#active].filter(({ scanned }) => scanned.some((protects) => protects(key)));
+    this.#applyLockChanges({ wounded, woken: [] }, `${key} was written after a scan`, step);
   }
 
   #expect({ expected }: Transaction, key: string): void {
@@ -238,6 +269,7 @@ export class Transactions {
     else {
       const writes = [...txn.written].map(([key, value]) => ({ key, value }));
       this.#release(txn, step);
+      for (const { key } of writes) this.#abortScanners(key, step);
       this.#options.commit({ id: txn.id, writes, reply }, step.nowMs, step.effects);
     }
   }

@@ -146,7 +146,8 @@ export interface LeaderConfig {
 
 export type Failover = "manual" | "naive" | "fenced";
 
-export type Isolation = "serializable" | "snapshot-isolation" | "read-committed" | "read-uncommitted";
+export type Isolation =
+  "serializable" | "repeatable-read" | "snapshot-isolation" | "read-committed" | "read-uncommitted";
 
 export interface QuorumConfig {
   readonly mode: "quorum";

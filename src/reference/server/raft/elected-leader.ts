@@ -10,13 +10,14 @@
  * majority has confirmed that this node still leads.
  */
 
+import { isReadOnlyTxn } from "../../../../checker/base/micro-op.js";
 import type { Json, LeaderConfig, MicroOp, Reply, Request } from "../protocol/wire.js";
 import { sameJson } from "../../../../checker/base/json.js";
 import type { Invariants } from "../protocol/invariants.js";
 import { Deadlines } from "../protocol/deadlines.js";
 import type { Core, Effect, Input, Members, Now } from "../protocol/protocol.js";
 import { type TransactionCommit, Transactions } from "../protocol/transactions.js";
-import { isReadOnly, type RaftLeader, type StepContext } from "./leader.js";
+import { type RaftLeader, type StepContext } from "./leader.js";
 import { RaftCore } from "./raft.js";
 import type { RaftState } from "./raft-state.js";
 
@@ -91,7 +92,7 @@ export class ElectedLeaderCore implements Core {
       answer({ ok: false, error: "unsupported", message: "voters can be changed in raft mode only" });
     else if (isLocal && request.op === "read") answer({ ok: true, value: stateMachine.valueOf(request.key) });
     else if (this.#executor !== null) this.#executor.execute(id, request, context);
-    else if (isLocal && request.op === "txn" && isReadOnly(request.ops)) answer(stateMachine.run(request.ops).reply);
+    else if (isLocal && request.op === "txn" && isReadOnlyTxn(request.ops)) answer(stateMachine.run(request.ops).reply);
     else answer(this.#raft.notLeader());
   }
 
@@ -146,6 +147,7 @@ class Executor {
       stepDelayMs: config.txnStepDelayMs,
       members,
       read: (key) => this.#valueOf(key),
+      keys: () => [this.#state.stateMachine.keys(), this.#latest.keys()],
       commit: (commit) => this.#commit(commit),
     });
   }

@@ -5,11 +5,10 @@
  * by the next leader, so its result is unknown (`partial`). All other pending requests had no effect.
  */
 
-import type { MicroOp, NodeName, RaftConfig, Reply, Session } from "../protocol/wire.js";
+import type { NodeName, RaftConfig, Reply, Session } from "../protocol/wire.js";
 import type { RaftBugChecker } from "../protocol/planted-bugs.js";
 import { Deadlines } from "../protocol/deadlines.js";
 import type { ReplicationDelay } from "../protocol/delay.js";
-import { isWrite } from "../../../../checker/base/micro-op.js";
 import type { Effect, Members, Now } from "../protocol/protocol.js";
 import { type Follower, Followers } from "./followers.js";
 import { Lease } from "./lease.js";
@@ -392,9 +391,4 @@ function unfinished({ kind }: Pending, why: string): Reply {
 
 function changed(voters: readonly NodeName[], { kind, node }: VoterChange): readonly NodeName[] {
   return kind === "add" ? [...voters, node].toSorted() : voters.filter((name) => name !== node);
-}
-
-/** Whether a transaction only reads. */
-export function isReadOnly(ops: readonly MicroOp[]): boolean {
-  return !ops.some(isWrite);
 }

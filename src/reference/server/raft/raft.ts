@@ -7,13 +7,14 @@
  * This file contains elections and followers, `leader.ts` the leader, and `raft-state.ts` the persistent state.
  */
 
+import { isReadOnlyTxn } from "../../../../checker/base/micro-op.js";
 import type { Json, NodeName, RaftConfig, Reply, Request } from "../protocol/wire.js";
 import { type RaftBugChecker, raftBugChecker } from "../protocol/planted-bugs.js";
 import { ReplicationDelay } from "../protocol/delay.js";
 import { draw } from "../../../../checker/base/random.js";
 import type { Core, Effect, Input, Members } from "../protocol/protocol.js";
 import { assertSafety } from "./assert-safety.js";
-import { DEADLINE_TIMER, isReadOnly, RaftLeader, type StepContext } from "./leader.js";
+import { DEADLINE_TIMER, RaftLeader, type StepContext } from "./leader.js";
 import { type RaftAppend, isRaftMessage, type RaftMessage } from "./message.js";
 import { RaftState } from "./raft-state.js";
 
@@ -130,7 +131,8 @@ export class RaftCore implements Core {
           this.#read(id, () => ({ ok: true, value: this.#state.stateMachine.valueOf(request.key) }), context);
           break;
         case "txn":
-          if (isReadOnly(request.ops)) this.#read(id, () => this.#state.stateMachine.run(request.ops).reply, context);
+          if (isReadOnlyTxn(request.ops))
+            this.#read(id, () => this.#state.stateMachine.run(request.ops).reply, context);
           else this.#leaderState.write(id, request, context);
           break;
         case "voters":

@@ -7,9 +7,9 @@
  * first request (Ongaro 2014, "Consensus: Bridging Theory and Practice", 6.3).
  */
 
-import type { DoneMicroOp, Json, MicroOp, Reply, Session } from "../protocol/wire.js";
+import type { Json, MicroOp, Reply, Session } from "../protocol/wire.js";
 import { isArray, isObject, sameJson } from "../../../../checker/base/json.js";
-import { runMicroOp } from "../../../../checker/base/micro-op.js";
+import { runMicroOps } from "../../../../checker/base/micro-op.js";
 import type { RaftCommand } from "./message.js";
 
 /** Number of sessions that are remembered. Beyond it, the least recently used one is forgotten. */
@@ -27,6 +27,10 @@ export class StateMachine {
 
   get size(): number {
     return this.#values.size;
+  }
+
+  keys(): Iterable<string> {
+    return this.#values.keys();
   }
 
   valueOf(key: string): Json {
@@ -63,17 +67,9 @@ export class StateMachine {
 
   /** Runs all micro-operations atomically, or none if one of them fails. */
   run(ops: readonly MicroOp[]): { readonly reply: Reply; readonly writes: ReadonlyMap<string, Json> } {
-    const done: DoneMicroOp[] = [];
-    const writes = new Map<string, Json>();
-    for (const op of ops) {
-      const [, key] = op;
-      const own = writes.get(key);
-      const ran = runMicroOp(op, own === undefined ? this.valueOf(key) : own);
-      if (!ran.ok) return { reply: mismatch(ran.why), writes: new Map() };
-      if (ran.write !== null) writes.set(key, ran.write.value);
-      done.push(ran.done);
-    }
-    return { reply: { ok: true, value: done }, writes };
+    const ran = runMicroOps(ops, this);
+    if (typeof ran === "string") return { reply: mismatch(ran), writes: new Map() };
+    return { reply: { ok: true, value: ran.results }, writes: ran.writes };
   }
 
   /** The reply to this request if it was already applied; null if it was not. */

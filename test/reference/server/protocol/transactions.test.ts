@@ -35,7 +35,7 @@ const mismatch = (message: string): Reply => ({ ok: false, error: "mismatch", me
 const r = (key: string): MicroOp => ["r", key, null];
 const w = (key: string, value: Json): MicroOp => ["w", key, value];
 const append = (key: string, value: Json): MicroOp => ["append", key, value];
-const LEVELS = ["serializable", "snapshot-isolation", "read-committed", "read-uncommitted"] as const;
+const LEVELS = ["serializable", "repeatable-read", "snapshot-isolation", "read-committed", "read-uncommitted"] as const;
 
 describe("micro-operations, at every level", () => {
   for (const isolation of LEVELS) {
@@ -265,6 +265,43 @@ describe("read-committed", () => {
     leader.begin(["pop", "l"]);
     leader.begin(["pop", "l"]);
     expect(leader.finish()).toEqual([ok(["pop", "l", "a"]), ok(["pop", "l", "a"])]);
+  });
+});
+
+describe("scans", () => {
+  const scan: MicroOp = ["scan", "b", "d"];
+
+  test.each(LEVELS)("%s: a scan has the rows of its range, with the changes of its own transaction", (isolation) => {
+    const leader = new Leader(isolation);
+    leader.txn(w("a", 1), w("b", 2), w("d", 3));
+    expect(leader.txn(scan, ["delete", "b"], w("c", 4), scan)).toEqual(
+      ok(["scan", "b", { b: 2 }], ["delete", "b"], w("c", 4), ["scan", "b", { c: 4 }]),
+    );
+    expect(leader.txn(["delete", "b"])).toEqual(mismatch("b does not exist"));
+  });
+
+  test.each([
+    ["serializable", [true, false], [true, false]],
+    ["repeatable-read", [true, true], [true, false]],
+    ["snapshot-isolation", [true, true], [true, true]],
+  ] as const)("%s: of two that scan, and then insert, %j commit; if they update, %j", (isolation, ...expected) => {
+    const leader = new Leader(isolation);
+    const race = (): boolean[] => {
+      for (const key of ["b", "c"]) leader.begin(scan, w(key, 1));
+      return leader.finish().map((reply) => reply.ok);
+    };
+    const inserts = race();
+    leader.txn(w("b", 0), w("c", 0));
+    expect([inserts, race()].map((oks) => oks.toSorted().reverse())).toEqual(expected);
+  });
+
+  test("a single write aborts a serializable transaction that has scanned its key", () => {
+    const leader = new Leader("serializable");
+    leader.begin(scan, scan);
+    expect(replies(leader.request({ op: "write", key: "c", value: 1 }))).toEqual([
+      conflict("c was written after a scan"),
+      OK,
+    ]);
   });
 });
 

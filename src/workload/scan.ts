@@ -1,0 +1,74 @@
+/** Random transactions that scan ranges of keys, and insert and delete rows in them. */
+
+import type { MicroOp } from "../../checker/base/micro-op.js";
+import { uniformIndex } from "../../checker/base/random.js";
+import { integer, option } from "../option.js";
+import { generateStatefulOps, type Random } from "./generate-ops.js";
+import { shuffle, txn, txnWorkload } from "./micro-ops.js";
+import { defineWorkload } from "./workload.js";
+
+export const scan = defineWorkload("scan", {
+  operations: "transactions of range scans, inserts and deletes",
+  finds: "phantoms and predicate write skew",
+  options: {
+    tables: option("number of groups of keys in use", integer({ min: 1, max: 1000 }), {
+      default: 2,
+      drawn: [null, "1", "4"],
+    }),
+  },
+  create: ({ tables }) => ({
+    ...txnWorkload((seed) =>
+      generateStatefulOps<readonly Table[]>({
+        seed,
+        state: Array.from({ length: tables }, (_, id) => ({ id, missing: null, inserted: [] })),
+        op: (_, random, __, before) => {
+          const after = [...before];
+          const steps = Array.from({ length: 1 + uniformIndex(random("length"), STEPS_MAX) }, (_, i) =>
+            drawStep(after, (label) => random(`${label} ${i}`)),
+          );
+          return [txn(steps), after];
+        },
+      }),
+    ),
+    scans: true,
+    check: { name: "rw-register", consistency: ["strict-serializable"] },
+  }),
+});
+
+const STEPS_MAX = 4;
+/** The keys of a table and the bounds of its scans differ only in the last digit, so every collation orders them alike. */
+const ROWS = 8;
+
+/**
+ * Each row is inserted once and deleted at most once. An insert after a delete would accuse correct databases: PostgreSQL's
+ * snapshot isolation sees no conflict between the two.
+ */
+interface Table {
+  readonly id: number;
+  /** The rows that are still to be inserted, in that order; null before the first. */
+  readonly missing: readonly number[] | null;
+  /** The rows that may be deleted, the oldest first. */
+  readonly inserted: readonly number[];
+}
+
+/** Changes `tables`. A full table is replaced. */
+function drawStep(tables: Table[], random: Random): MicroOp {
+  const at = uniformIndex(random("table"), tables.length);
+  const { id, missing, inserted } = tables[at]!;
+  const keyOf = (row: number): string => `t${id}r${row}`;
+  const kind = random("f");
+  if (kind < 0.5) {
+    const [from, to] = [uniformIndex(random("from"), ROWS / 2), ROWS - uniformIndex(random("to"), ROWS / 2)];
+    return ["scan", keyOf(from), keyOf(to)];
+  }
+  if (kind < 0.6 && inserted.length >= ROWS / 2) {
+    tables[at] = { id, missing, inserted: inserted.slice(1) };
+    return ["delete", keyOf(inserted[0]!)];
+  }
+  const [row, ...rest] = missing ?? shuffle(ROWS, random);
+  tables[at] =
+    rest.length === 0
+      ? { id: id + tables.length, missing: null, inserted: [] }
+      : { id, missing: rest, inserted: [...inserted, row!] };
+  return ["w", keyOf(row!), 1];
+}
