@@ -311,7 +311,9 @@ export class Mapper {
     const what = of === "type" || of === "error" ? `"${this.#taken.get(FIELDS.indexOf(of))}"` : `the result of ${of}`;
     const outcomes = this.hasCalls || of !== "type" ? "ok, fail, info or no" : "invoke, ok, fail or info";
     const advice = `--map '${selector}=OUTCOME' says which it means${of === "cas" ? `, or ${IF_FOUND}` : ""}`;
-    this.#reject(record, `${what} is ${text} (expected ${outcomes}; ${advice})`);
+    const asData =
+      of === "type" || of === "error" ? "" : "; a model of your own gets it with --model FILE or keepResults";
+    this.#reject(record, `${what} is ${text} (expected ${outcomes}; ${advice}${asData})`);
   }
 
   #reject(record: HistoryRecord, message: string): void {
@@ -378,6 +380,8 @@ function propose(of: string, code: number, text: string): Outcome | null {
   if (word === "invoke") return null;
   if (of === "error")
     return code === FALSE || code === 0 || /^(?:|<?nil>?|none)$/i.test(text) ? "ok" : word === "fail" ? null : word;
-  if (code === TRUE || code === 1 || text === "") return "ok";
-  return code === FALSE || code === 0 ? "no" : word;
+  // Where there is no condition, a number may as well be a version, a position or a count.
+  const isFlag = answerOf(of) === "condition";
+  if (code === TRUE || (code === 1 && isFlag) || text === "") return "ok";
+  return code === FALSE || (code === 0 && isFlag) ? "no" : word;
 }
