@@ -4,6 +4,7 @@ import type { Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
 import { transactionsOf } from "../history/transactions.js";
+import { hasGrowingRows } from "./growing-rows.js";
 import type { SetFullOptions } from "./set-full.js";
 import { type BankOptions, sumBalances } from "./bank.js";
 import type { TotalQueueOptions } from "./total-queue.js";
@@ -61,6 +62,7 @@ export function detectWorkload(history: History, consistency: readonly string[])
   if (names.length === 0) return null;
   const has = (name: string): boolean => names.includes(name);
   if ((has("txn") && isMonotonic(history)) || (has("inc") && readsAccounts(history))) return { name: "monotonic" };
+  if (has("add") && hasGrowingRows(history)) return { name: "monotonic" };
   if (transactions !== null) return { name: transactions.workload, consistency };
   if (has("transfer") || (names.every((name) => name === "read") && readsAccounts(history)))
     return { name: "bank", ...bankOptionsOf(history) };

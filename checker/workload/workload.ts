@@ -13,10 +13,11 @@ import { checkCounter, checkPnCounter } from "./counter.js";
 import { checkEcho } from "./echo.js";
 import { checkEventualCounter } from "./eventual-counter.js";
 import { checkEventualSet } from "./eventual-set.js";
+import { checkGrowingRows, hasGrowingRows } from "./growing-rows.js";
 import { checkKafka } from "./kafka.js";
 import { checkLock } from "./lock.js";
 import { checkLongFork } from "./long-fork.js";
-import { checkMonotonic } from "./monotonic.js";
+import { checkMonotonic, type MonotonicOptions } from "./monotonic.js";
 import { checkFifoQueue } from "./queue.js";
 import { checkSet } from "./set.js";
 import { checkSetFull } from "./set-full.js";
@@ -44,7 +45,8 @@ const forEachKey =
 const CHECKERS = {
   bank: forEachKey(checkBank),
   "long-fork": checkLongFork,
-  monotonic: checkMonotonic,
+  monotonic: (history: History, options: MonotonicOptions): Verdict<unknown> =>
+    (hasGrowingRows(history) ? forEachKey(checkGrowingRows) : checkMonotonic)(history, options),
   "causal-reverse": checkCausalReverse,
   "unique-ids": checkUniqueIds,
   counter: forEachKey(checkCounter),

@@ -126,6 +126,30 @@ test("monotonic judges increments and reads that return maps", () => {
   expect(verdictOf(inTurn(...first, "read {0 nil 1 nil} -> {0 -1 1 0}"))).toBe("invalid");
 });
 
+test("CockroachDB's monotonic test is recognized, and its values must grow with their timestamps", () => {
+  // Timestamps have 29 digits. Only the answer of an insert has a row id.
+  const row = (val: number, sts: number, more = "") => `{:val ${val} :sts 1482${sts}000000000000000000000000N${more}}`;
+  const adds = [1, 2].map((n) => `add [0 nil] -> [0 ${row(n, n, " :rowid 7")}]`);
+  const read = (...rows: string[]) => `read [0 nil] -> [0 [${rows.join(" ")}]]`;
+  const because = (text: string) => checkHistory(text, { allowVacuous: true }).verdict.because;
+  expect(verdictOf(inTurn(...adds, read(row(1, 1), row(2, 2))))).toBe("valid");
+  expect(because(inTurn(...adds, read(row(2, 1), row(1, 2))))).toMatch(/read 2 \(timestamp .*\) before 1 /);
+  expect(because(inTurn(...adds, read(row(1, 1))))).toContain("inserted 2, which the last read lacks");
+  expect(because(inTurn(...adds, adds[1]!, read(row(1, 1), row(2, 2))))).toContain("both inserted 2");
+  const three = inTurn(...adds, read(row(1, 1), row(2, 2), row(3, 3)));
+  expect(because(three)).toContain("more rows than were inserted: 3");
+  expect(verdictOf(`${events("1 invoke add [0 nil]", "1 info add [0 nil]")}\n${three}`)).toBe("valid");
+});
+
+test("a write's 0 or 1 is its outcome only if a rule says so", () => {
+  const text = "client,op,value,result,start,end\n1,write,5,1,1,2\n1,write,6,0,3,4\n1,read,,5,5,6\n";
+  expect(verdictOf(text)).toContain("the result of write is 1 (expected ok, fail, info or no; --map 'write:1=OUTCOME'");
+  expect(verdictOf(text, { map: "write:1=ok,write:0=fail" })).toBe("valid");
+  expect(verdictOf(text, { map: "write:*=ok" })).toBe("invalid");
+  const read = readHistory(text, { keepResults: true });
+  expect(read.ok && read.history.operations.map(({ result }) => result)).toEqual([1, 0, 5]);
+});
+
 test("the workloads of Maelstrom are known by its names", () => {
   expect(["broadcast", "txn-list-append", "bank"].map(translateWorkloadName)).toEqual([
     "eventual-set",
