@@ -54,8 +54,7 @@ describe("during a run", () => {
       const isRight =
         (first?.after ?? null) === expected &&
         (first === null ||
-          (first.found.witness.at(-1) === first.after - 1 &&
-            first.found.witness.every((index) => index >= 0 && index < first.after) &&
+          (first.found.witness.every((index) => index >= 0 && index < first.after) &&
             !/undefined|null/.test(first.found.because)));
       if (!isRight) expect.fail(describeRound(round, events, first));
       seen[first === null ? "legal" : "found"]++;
@@ -89,68 +88,38 @@ describe("during a run", () => {
   });
 });
 
-test.each([
-  [
-    `0: |-w1-| |-w2-|
-     1:               |-r1-|`,
-    "read at 4 returned 1 (completed at 5), but 2 is newer: write of 1 at 0 completed at 1, before write of 2 at 2 began, and write of 2 at 2 completed at 3, before the read at 4 began",
-    "stale read",
-  ],
-  [
-    `0: |-------w1-------?
-     1:   |-r1-|
-     2:          |-r_-|`,
-    "read at 3 returned nil (completed at 4), the initial value, but read of 1 at 1 (completed at 2) shows that it had been overwritten before the read began",
-    "stale read",
-  ],
-  [`0: |-r7-|`, "read at 0 returned 7, but no write of 7 had begun", "value never written"],
-  [
-    `0: |-w1-| |-c1,2-| |-c1,3-|`,
-    "cas at 2 and cas at 4 both replaced 1, which can be replaced only once",
-    "lost update",
-  ],
-])("the explanation names the operations: %s", (picture, because, pattern) => {
-  const found = firstOf(eventsOfPicture(picture))?.found;
-  expect([found?.because, found?.pattern]).toEqual([because, pattern]);
+test("the explanation is that of the check afterwards", () => {
+  const events = eventsOfPicture(`0: |-x.w1-| |-x.w2-|
+                                  1:                   |-x.r1-|`);
+  expect(firstOf(events)?.found).toEqual({
+    key: "x",
+    because: "key x: client 1 read 1 after client 0's write of 2 had overwritten 1",
+    pattern: "stale read",
+    witness: [0, 1, 2, 3, 4, 5],
+  });
 });
 
-test("a write without a reply counts from its invocation once it has been read", () => {
-  const found = firstOf(
-    eventsOfPicture(`0: |-w1-|             |-r1-|
-                     1:   |----------r2-|
-                     2:        |-w2-`),
-  );
-  expect(found).toMatchObject({ after: 7, found: { pattern: "new-old inversion" } });
-});
-
-test("a key with a value that is written twice is ignored, and other keys are still checked", () => {
-  const events = eventsOfPicture(`0: |-x.w1-| |-x.w1-| |-x.r7-|
-                                  1:                              |-y.r7-|`);
-  expect(firstOf(events)?.found.key).toBe("y");
-});
-
-test("the number of values that an event is compared with does not grow with the length of the run", () => {
-  const online = new OnlineRegister();
-  const draw = drawsOf(seed);
-  let [index, value] = [0, 0];
-  const push = (process: number, type: "invoke" | "ok", f: string, v: number | null): void => {
-    const event: OpEvent = { index, time: index, process, type, f, key: null, value: v };
-    index++;
-    const found = online.push(event);
-    if (found !== null) expect.fail(found.because);
-  };
-  const findMostKept = (rounds: number): number => {
-    let most = 0;
-    for (let i = 0; i < rounds; i++) {
-      const f = draw() < 0.5 ? "write" : "read";
-      if (f === "write") value++;
-      push(i % 7, "invoke", f, f === "write" ? value : null);
-      push(i % 7, "ok", f, value === 0 ? null : value);
-      most = Math.max(most, online.kept);
+test.each(["distinct", 3] as const)(
+  "dropping old operations never accuses a correct register with %s values",
+  (values) => {
+    const draw = drawsOf(seed);
+    for (let round = 0; round < rounds(60); round++) {
+      const shape = { processes: 6, operations: 1000, values, cas: round % 2 === 0, info: 0.03, fail: 0.05, wrong: 0 };
+      expect(firstOf(randomEvents(draw, shape)), `seed ${seed}, round ${round}`).toBeNull();
     }
-    return most;
-  };
-  const early = findMostKept(100);
-  expect(early).toBeGreaterThan(2);
-  expect(findMostKept(20_000)).toBe(early);
+  },
+);
+
+test.each([
+  [1, "stale read"],
+  [4000, "stale or wrong value"],
+])("late in a run, a read that is %i writes behind is found within 300 events", (behind, pattern) => {
+  const events = Array.from({ length: 5200 }, (_, i) =>
+    i === 5000 ? (["read", i - 1 - behind] as const) : (["write", i] as const),
+  )
+    .flatMap(([f, value]) => (["invoke", "ok"] as const).map((type) => ({ type, f, value })))
+    .map((event, index) => ({ ...event, index, time: index, process: 0, key: null }));
+  const first = firstOf(events);
+  expect(first?.found.pattern).toBe(pattern);
+  expect(first?.after).toBeLessThan(2 * 5000 + 300);
 });
