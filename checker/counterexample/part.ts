@@ -9,6 +9,7 @@
 import type { RemainingSteps } from "../base/minimize.js";
 import { RegisterAutomaton } from "../linearizability/automaton.js";
 import { type RegisterHistory, NONE } from "../linearizability/register-history.js";
+import type { SearchInput } from "../linearizability/levels.js";
 import { Search } from "../linearizability/search.js";
 
 export interface Part {
@@ -28,36 +29,32 @@ export interface PartQuery {
   readonly stepsMax: number;
 }
 
+/** The halves of operations that are in the part, in the order of `positionsOf`. */
+export function createPartInput(history: RegisterHistory, part: Part, until: number): SearchInput {
+  const positions = positionsOf(part);
+  return {
+    automaton: new RegisterAutomaton(
+      positions.map((i) => (part.reads.has(i) ? history.from[i]! : NONE)),
+      positions.map((i) => (part.writes.has(i) ? history.to[i]! : NONE)),
+    ),
+    start: positions.map((i) => history.start[i]!),
+    end: positions.map((i) =>
+      part.reads.has(i) && history.end[i]! > until ? Number.POSITIVE_INFINITY : history.end[i]!,
+    ),
+  };
+}
+
 /** Whether the search proves that the part has no order. */
 export function isIllegal(history: RegisterHistory, question: PartQuery, budget: RemainingSteps): boolean {
   if (budget.left <= 0) return false;
-  const { part, until } = question;
-  const rows = positionsOf(part).map((i) => {
-    const reads = part.reads.has(i);
-    const end = history.end[i]!;
-    return {
-      from: reads ? history.from[i]! : NONE,
-      to: part.writes.has(i) ? history.to[i]! : NONE,
-      start: history.start[i]!,
-      end: reads && end > until ? Number.POSITIVE_INFINITY : end,
-    };
-  });
-  const ends = rows.map(({ end }) => end);
-  const input = {
-    automaton: new RegisterAutomaton(
-      rows.map(({ from }) => from),
-      rows.map(({ to }) => to),
-    ),
-    start: rows.map(({ start }) => start),
-    end: ends,
-  };
+  const input = createPartInput(history, question.part, question.until);
   const exact = new Search(input);
   const ask = (search: Search): boolean => {
     const answer = search.run(Math.min(question.stepsMax, Math.max(0, budget.left)));
-    budget.left -= search.steps + rows.length;
+    budget.left -= search.steps + input.end.length;
     return answer === "invalid";
   };
   if (ask(exact)) return true;
-  if (exact.answer === "valid" || !ends.includes(Number.POSITIVE_INFINITY)) return false;
+  if (exact.answer === "valid" || !Array.from(input.end).includes(Number.POSITIVE_INFINITY)) return false;
   return ask(new Search(input, { unlimited: true, levels: exact.levels }));
 }

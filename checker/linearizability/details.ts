@@ -45,22 +45,10 @@ export interface Counterexample {
    */
   readonly beside?: readonly number[];
   /**
-   * For registers, if it is known which write each read returned: a chain of precedences, each of which follows from
-   * the earlier ones. The last two contradict each other.
-   */
-  readonly precedence?: readonly ShownPrecedence[];
-  /**
    * How far the possible orders of the operations get, the longest first. At most four; `deadEndCount` has the total.
    */
   readonly deadEnds?: readonly ShownDeadEnd[];
   readonly deadEndCount?: number;
-}
-
-/** The operation invoked at `before` precedes the one invoked at `after`. `because` explains why. */
-export interface ShownPrecedence {
-  readonly before: number;
-  readonly after: number;
-  readonly because: string;
 }
 
 /** An order that is legal as far as it goes, and why it cannot continue. Operations are named by their invocations. */

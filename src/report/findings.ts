@@ -51,7 +51,6 @@ const outcome = z.enum(["ok", "fail", "info"]);
 
 /** Missing in verdicts of earlier versions. */
 const explanation = {
-  precedence: z.array(z.object({ before: index, after: index, because: z.string() })).exactOptional(),
   deadEnds: z
     .array(
       z.object({

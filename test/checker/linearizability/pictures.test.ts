@@ -155,7 +155,7 @@ describe("not linearizable", () => {
     [
       "two cas cannot both get their values from each other",
       "no order",
-      "client 1's cas from 2 to 1 got its value from client 0's cas from 1 to 2; but client 0's cas from 1 to 2 got its value from client 1's cas from 2 to 1",
+      "the register holds nil, but client 0's cas from 1 to 2 succeeded and client 1's cas from 2 to 1 succeeded",
       `0: |-c1,2-|
        1: |-c2,1-|`,
     ],

@@ -56,19 +56,11 @@ function endsOf(
   return found;
 }
 
-/** The chain of precedences must end in a contradiction and match the times. Dead ends must use shown operations. */
-function chainProblems(found: Counterexample, shown: readonly Row[]): string[] {
-  const { precedence, deadEnds, pattern } = found;
-  if (pattern === "no order" && precedence === undefined && deadEnds === undefined) return ["it has no explanation"];
+/** Dead ends must use shown operations. */
+function findDeadEndProblems(found: Counterexample): string[] {
+  const { deadEnds, pattern } = found;
+  if (pattern === "no order" && deadEnds === undefined) return ["it has no explanation"];
   const problems: string[] = [];
-  const [last, ...others] = [...(precedence ?? [])].reverse();
-  if (last !== undefined && !others.some(({ before, after }) => before === last.after && after === last.before))
-    problems.push("the chain does not end in a contradiction");
-  for (const { before, after, because } of precedence ?? []) {
-    if (!/^[^,;]* was over before /.test(because)) continue;
-    const [a, b] = [before, after].map((index) => shown.find(({ op }) => op.invoked === index));
-    if (a === undefined || b === undefined || a.end >= b.op.invoked) problems.push(`not true: ${because}`);
-  }
   for (const { order, steps } of deadEnds ?? []) {
     const named = [...order, ...steps.map(({ operation }) => operation)];
     if (named.some((index) => !found.operations.some((op) => op.invoked === index) && !found.beside?.includes(index)))
@@ -95,7 +87,7 @@ export function findProofProblems(model: Model<unknown>, all: readonly Operation
     .map(({ op }): Row => ({ op, end: Number.POSITIVE_INFINITY }));
   const problems: string[] = [];
   if (listed.length !== found.operations.length) problems.push("some operations are not in the history");
-  problems.push(...chainProblems(found, shown));
+  problems.push(...findDeadEndProblems(found));
   const alone = listed.filter((op) => op.type !== "fail").map((op) => ({ op, end: endOf(op) }));
   if (isLegal(model, alone, model.init)) problems.push("it is legal by itself");
   const isAccess = ({ f }: { f: string }): boolean => f === "read" || f === "write" || f === "cas";
