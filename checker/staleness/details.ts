@@ -1,6 +1,5 @@
-/** Details of the `fresh` verdict: stale reads and writes that are no longer read. */
+/** Details of the `fresh` verdict. */
 
-import type { Json } from "../history/event.js";
 import type { Visibility } from "./visibility.js";
 
 export interface StaleRead {
@@ -15,15 +14,6 @@ export interface StaleRead {
   readonly versionsBehind: number;
   /** Event index of the invocation of the newer write that was acknowledged first. */
   readonly overwrittenBy: number;
-}
-
-/** An acknowledged write that no read at the end of the history returns, nor anything newer (`lost.ts`). */
-interface UnreadWriteDetails {
-  readonly key: string | null;
-  readonly value: Json;
-  readonly invoked: number;
-  /** Number of reads after the key's last acknowledged write, all of which returned older values. */
-  readonly readsAfter: number;
 }
 
 /** The `details` of `checkStaleness`. */
@@ -50,9 +40,6 @@ export interface StalenessDetails {
     readonly max: number;
   } | null;
   readonly versionsBehindMax: number;
-  /** Acknowledged writes that are missing at the end: the first 100 of `lostCount`, by key. */
-  readonly lost?: readonly UnreadWriteDetails[];
-  readonly lostCount?: number;
   /** Share of fresh reads by the time since the last completed write to their key. */
   readonly visibility?: Visibility;
   /** At most 1000 stale reads, the largest `staleForMs` first. */

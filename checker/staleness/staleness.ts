@@ -6,7 +6,6 @@ import { quantile, sortNumbers } from "../quantile.js";
 import { valueRead, valueWritten } from "../model/register.js";
 import type { Verdict } from "../verdict.js";
 import type { StaleRead, StalenessDetails } from "./details.js";
-import { type UnreadWrite, findUnreadWrites } from "./lost.js";
 import { computeReadBounds, FRESH, NOBODY, type ReadBounds, UNWRITTEN } from "./per-read.js";
 import { type Register, registersOf } from "../history/registers.js";
 import { measureVisibility } from "./visibility.js";
@@ -16,8 +15,6 @@ import { countMainOperations } from "../run/run-record.js";
 
 /** Maximum number of stale reads in the details. */
 const WORST_MAX = 1000;
-/** Maximum number of missing writes in the details. */
-const LOST_MAX = 100;
 
 /**
  * Finds stale reads, each with lower bounds in milliseconds and in versions.
@@ -38,13 +35,10 @@ const LOST_MAX = 100;
 export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
   const registers = registersOf(history);
   const mainCount = countMainOperations(history);
-  const tally: Tally = { reads: 0, ambiguous: 0, several: 0, inversions: 0, unwritten: null, found: [], lost: [] };
+  const tally: Tally = { reads: 0, ambiguous: 0, several: 0, inversions: 0, unwritten: null, found: [] };
   for (const register of registers) {
     if (register.isForeign) tally.ambiguous += register.reads.length;
-    else {
-      judgeReads(register, tally, mainCount);
-      tally.lost.push(...findUnreadWrites(register));
-    }
+    else judgeReads(register, tally, mainCount);
   }
   tally.found.sort((a, b) => b.stale.staleForMs - a.stale.staleForMs || a.stale.invoked - b.stale.invoked);
   const worst = tally.found[0];
@@ -75,7 +69,6 @@ interface Tally {
   inversions: number;
   unwritten: { readonly count: number; readonly first: Operation } | null;
   readonly found: Found[];
-  readonly lost: UnreadWrite[];
 }
 
 const judgeReads = (register: Register, tally: Tally, mainCount: number): void => {
@@ -139,13 +132,6 @@ const detailsOf = (tally: Tally): StalenessDetails => {
             p99: quantile(ascending, 0.99),
             max: quantile(ascending, 1),
           },
-    lost: tally.lost.slice(0, LOST_MAX).map(({ op, value, reads: after }) => ({
-      key: op.key,
-      value,
-      invoked: op.invoked,
-      readsAfter: after,
-    })),
-    lostCount: tally.lost.length,
     versionsBehindMax: found.reduce((most, { stale }) => Math.max(most, stale.versionsBehind), 0),
     worst: found.slice(0, WORST_MAX).map(({ stale }) => stale),
   };
@@ -170,18 +156,7 @@ const describeInversions = ({ inversions }: Tally): string =>
     ? ""
     : ` ${formatCount(inversions, "read")} missed only a write in progress that another read had returned (inversions).`;
 
-const describeUnreadWrites = (lost: readonly UnreadWrite[]): string => {
-  const [first] = lost;
-  if (first === undefined) return "";
-  const { op, value, reads } = first;
-  const key = op.key === null ? "" : ` to ${formatValue(op.key)}`;
-  return (
-    ` ${formatCount(lost.length, "acknowledged write")} ${lost.length === 1 ? "is" : "are"} missing at the end: ` +
-    `client ${op.process} wrote ${formatValue(value)}${key} (#${op.invoked}), but none of the ${reads} reads after the last write returned it.`
-  );
-};
-
-const describeWorstRead = (worst: Found, { found, reads, lost }: Tally): string => {
+const describeWorstRead = (worst: Found, { found, reads }: Tally): string => {
   const { read, overwriter, stale } = worst;
   const newer = formatValue(valueWritten(overwriter));
   const overwritten = `client ${overwriter.process}'s ${overwriter.f} ${overwriter.f === "cas" ? "to" : "of"} ${newer} (#${overwriter.invoked}) had completed`;
@@ -190,7 +165,7 @@ const describeWorstRead = (worst: Found, { found, reads, lost }: Tally): string 
   return (
     `${capital(describeRead(read))} ${formatMs(stale.staleForMs)} after ${overwritten} ` +
     `(at least ${formatCount(stale.versionsBehind, "version")} behind). ` +
-    `${found.length} of ${formatCount(reads, "read")} ${found.length === 1 ? "is" : "are"} stale (${share}).${describeUnreadWrites(lost)}`
+    `${found.length} of ${formatCount(reads, "read")} ${found.length === 1 ? "is" : "are"} stale (${share}).`
   );
 };
 

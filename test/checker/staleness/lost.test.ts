@@ -8,91 +8,15 @@ import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { endOf, type Operation } from "../../../checker/history/operation.js";
 import { INITIAL_ID, registersOf } from "../../../checker/history/registers.js";
 import { findDisappearedWrites } from "../../../checker/staleness/lost.js";
-import { checkStaleness } from "../../../checker/staleness/staleness.js";
 import { drawsOf, randomEvents } from "../linearizability/random.js";
 import { rounds } from "../../rounds.js";
-
-const findLostWrites = (picture: string) => {
-  const { because, details } = checkStaleness(historyOfPicture(picture));
-  return { because, lost: (details.lost ?? []).map(({ value, readsAfter }) => [value, readsAfter]) };
-};
-
-test("an acknowledged write that no later read returns is missing, with the number of those reads", () => {
-  const { because, lost } = findLostWrites(`
-    0: |-w1-| |-w2-|
-    1:               |-r1-| |-r1-|`);
-  expect(lost).toEqual([[2, 2]]);
-  expect(because).toContain(
-    "1 acknowledged write is missing at the end: client 0 wrote 2 (#2), but none of the 2 reads after the last write returned it.",
-  );
-});
-
-test("one read of the write, or of an overlapping or later one, is enough", () => {
-  for (const picture of [
-    `
-    0: |-w1-| |-w2-|
-    1:               |-r1-| |-r2-|`,
-    `
-    0: |-w1-| |-w2-|
-    1:         |-w3-|
-    2:               |-r3-|`,
-    `
-    0: |-w1-| |-w2-|
-    1:      |--w3------------------
-    2:               |-r3-|`,
-    `
-    0: |-w1-| |-w2-|    |-w1-|
-    2:                         |-r1-|`,
-  ])
-    expect(findLostWrites(picture).lost, picture).toEqual([]);
-});
-
-test("without two reads after the last write nothing is reported", () => {
-  for (const picture of [
-    `
-    0: |-w1-| |-w2-|
-    1:          |-r1-|  |-r1-|`,
-    `
-    0: |-w1-| |-w2-|
-    1:          |-r1-|`,
-  ])
-    expect(findLostWrites(picture).lost, picture).toEqual([]);
-});
-
-test("a history with a missing write is not linearizable, and has a stale read", () => {
-  const seed = 11;
-  const draw = drawsOf(seed);
-  let [some, none] = [0, 0];
-  for (let round = 0; round < rounds(10_000); round++) {
-    const values = round % 2 === 0 ? "distinct" : 3;
-    const events = randomEvents(draw, {
-      processes: 2,
-      operations: 6,
-      values,
-      cas: round % 3 === 0,
-      info: 0.05,
-      fail: 0.05,
-      wrong: 0.9,
-    });
-    const history = pairEvents(events);
-    const { status, details } = checkStaleness(history);
-    if (details.lostCount === 0) {
-      none++;
-      continue;
-    }
-    some++;
-    expect([checkLinearizable(history).status, status], `seed ${seed}, round ${round}`).toEqual(["invalid", "invalid"]);
-  }
-  expect(some).toBeGreaterThan(rounds(60));
-  expect(none).toBeGreaterThan(rounds(100));
-});
 
 test("in a recorded run with last-write-wins, reads and replicas show the same lost write", () => {
   // One key of `kvtest run --mode gossip --set versioning=none --set anti-entropy=200 --nemesis partition,kill --seed 3`.
   const read = readHistory(readFileSync(new URL("lost-write.jsonl", import.meta.url), "utf8"));
   if (!read.ok) throw new Error("the recorded run cannot be read");
   const lost = { key: "k1", value: 7, invoked: 13 };
-  expect(checkStaleness(read.history).details).toMatchObject({ lostCount: 1, lost: [{ ...lost, readsAfter: 10 }] });
+  expect(registersOf(read.history).flatMap(findDisappearedWrites)).toMatchObject([lost]);
   expect(checkConvergence(read.history, { timeoutMs: 0 }).details).toMatchObject({ lostCount: 1, lost: [lost] });
 });
 
