@@ -13,6 +13,7 @@
  * Sound and complete for the histories that it does not decline. O(n log n) for sorting the clusters.
  */
 
+import { findOverlaps } from "../base/overlaps.js";
 import { INIT, NONE, type RegisterNumbers, markRelevant } from "./register-history.js";
 
 export type DistinctAnswer =
@@ -24,8 +25,9 @@ export type DistinctAnswer =
 
 /** Bounds of a cluster or chain, and the operations that define them (NONE: the initial state). */
 interface Zone {
-  f: number;
-  s: number;
+  /** f and s. */
+  begunBy: number;
+  lastsUntil: number;
   fAt: number;
   sAt: number;
 }
@@ -46,7 +48,8 @@ function findContradiction(history: RegisterNumbers, keep: Uint8Array): "valid" 
   if (!(next instanceof Int32Array)) return next;
   const zones = buildChains(history, buildClusters(history, keep), { writer, next });
   if (!Array.isArray(zones)) return zones.positions;
-  return findOverlap(zones) ?? "valid";
+  const [pair] = findOverlaps(zones);
+  return pair?.flatMap(({ fAt, sAt }) => [fAt, sAt]).filter((at) => at !== NONE) ?? "valid";
 }
 
 /**
@@ -112,8 +115,8 @@ function findSuccessors(
 
 function buildClusters({ from, to, start, end, valueCount }: RegisterNumbers, keep: Uint8Array): Zone[] {
   const zones: Zone[] = Array.from({ length: valueCount }, () => ({
-    f: Number.POSITIVE_INFINITY,
-    s: Number.NEGATIVE_INFINITY,
+    begunBy: Number.POSITIVE_INFINITY,
+    lastsUntil: Number.NEGATIVE_INFINITY,
     fAt: NONE,
     sAt: NONE,
   }));
@@ -125,11 +128,11 @@ function buildClusters({ from, to, start, end, valueCount }: RegisterNumbers, ke
     const zone = zones[made === NONE ? from[i]! : made];
     if (zone === undefined) continue;
     const [s, f] = [start[i]!, end[i]!];
-    if (f < zone.f) [zone.f, zone.fAt] = [f, i];
-    if (s > zone.s) [zone.s, zone.sAt] = [s, i];
+    if (f < zone.begunBy) [zone.begunBy, zone.fAt] = [f, i];
+    if (s > zone.lastsUntil) [zone.lastsUntil, zone.sAt] = [s, i];
   }
   const initial = zones[INIT];
-  if (initial !== undefined) [initial.f, initial.fAt] = [Number.NEGATIVE_INFINITY, NONE];
+  if (initial !== undefined) [initial.begunBy, initial.fAt] = [Number.NEGATIVE_INFINITY, NONE];
   return zones;
 }
 
@@ -156,9 +159,9 @@ function buildChains(
       const link = clusters[made];
       if (link === undefined) break;
       // An operation of a later cluster ended before one of an earlier cluster began.
-      if (link.f < chain.s) return { positions: [link.fAt, chain.sAt] };
-      if (link.f < chain.f) [chain.f, chain.fAt] = [link.f, link.fAt];
-      if (link.s > chain.s) [chain.s, chain.sAt] = [link.s, link.sAt];
+      if (link.begunBy < chain.lastsUntil) return { positions: [link.fAt, chain.sAt] };
+      if (link.begunBy < chain.begunBy) [chain.begunBy, chain.fAt] = [link.begunBy, link.fAt];
+      if (link.lastsUntil > chain.lastsUntil) [chain.lastsUntil, chain.sAt] = [link.lastsUntil, link.sAt];
       cas = next[made]!;
     }
     zones.push(chain);
@@ -188,20 +191,4 @@ function findCycle(
     return positions;
   }
   return [];
-}
-
-/**
- * Finds two zones that contradict each other. In order of f, only the latest zone with f < s must be compared: without
- * a contradiction these zones are disjoint, so the latest one ends last.
- */
-function findOverlap(zones: readonly Zone[]): number[] | null {
-  const byF = zones.filter((zone) => zone.f !== Number.POSITIVE_INFINITY).sort((a, b) => a.f - b.f);
-  let held: Zone | null = null;
-  for (const zone of byF) {
-    if (held !== null && held.s > zone.f && held.f < zone.s) {
-      return [held.fAt, held.sAt, zone.fAt, zone.sAt].filter((at) => at !== NONE);
-    }
-    if (zone.f < zone.s) held = zone;
-  }
-  return null;
 }

@@ -8,7 +8,7 @@ import type { History, Operation } from "../history/operation.js";
 import { faultIntervals, mergeIntervals, overlapsAny } from "../run/fault-times.js";
 import type { Verdict } from "../verdict.js";
 import { completionOf, type Finding, reportFindings, unknownVerdict, unsupportedHistory } from "./evidence.js";
-import { type Extent, findOverlaps } from "./overlaps.js";
+import { type Extent, findOverlaps } from "../base/overlaps.js";
 
 const CHECKER = "lock";
 /** Share of a lease that is certain. The rest allows for clocks that run at different speeds, or round. */

@@ -8,7 +8,7 @@ import type { Json } from "../history/event.js";
 import { endOf, type History, type Operation } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
 import { completionOf, type Finding, reportFindings, unknownVerdict, unsupportedHistory } from "./evidence.js";
-import { findOverlaps } from "./overlaps.js";
+import { findOverlaps } from "../base/overlaps.js";
 
 const CHECKER = "watch";
 /** Late subscriptions and compaction excuse gaps, but a stream that is mostly gaps has not been tested. */

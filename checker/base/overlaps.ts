@@ -1,6 +1,6 @@
 /** Finds things that must come one after the other, but each of which must come before the other. */
 
-import { countBelow } from "../base/lists.js";
+import { countBelow } from "./lists.js";
 
 /** It has begun at `begunBy` at the latest, and lasts at least until `lastsUntil`, which may be earlier. */
 export interface Extent {
