@@ -6,6 +6,7 @@
  * out.
  */
 
+import type { RemainingSteps } from "./base/minimize.js";
 import { explainContradiction, findWitnesses } from "./counterexample/dependencies.js";
 import { type Candidate, candidatesOf, selectAnomalies } from "./counterexample/select.js";
 import {
@@ -15,6 +16,7 @@ import {
   type TransactionWorkload,
   type TxnHistory,
 } from "./history/transaction-columns.js";
+import { countPassSteps } from "./isolation/choices.js";
 import { type Committed, restrict, withoutMissedRows } from "./isolation/committed.js";
 import { decide, decideAll, type Decision } from "./isolation/decide.js";
 import { derive } from "./isolation/derivation.js";
@@ -53,6 +55,8 @@ export interface IsolationOptions {
 const STEPS_MAX = 1e9;
 /** For levels that say nothing about a claim, which should not take much longer than reading the history. */
 const informationalStepsMax = (history: TxnHistory): number => 3e7 + 20 * history.mopKind.length;
+/** The one budget for finding and minimizing all counterexamples: enough for any short one, and a part of one more pass. */
+const explainStepsMax = (committed: Committed): number => 4e7 + countPassSteps(committed) / 4;
 /** What a search for an order of commits costs for each micro-operation, even if it is easy. */
 const PASS_STEPS = 100;
 
@@ -188,8 +192,9 @@ const verdict = (
   const broken = claimed.filter((level) => decisions.get(level)!.kind === "violated");
   const isForbidden = (level: Level): boolean => broken.some((one) => implies(one, level));
   const weakest = not.toSorted((a, b) => Number(isForbidden(b)) - Number(isForbidden(a)));
-  for (const { part, level } of findContradictions(observed, decisions, weakest, broken, stepsMax)) {
-    const { type, txns, explain } = describeContradiction(history, part, level);
+  const explaining = { left: explainStepsMax(committed) };
+  for (const { part, level } of findContradictions(observed, { decisions, weakest, broken }, explaining)) {
+    const { type, txns, explain } = describeContradiction(history, { part, level }, explaining);
     const into = isForbidden(level) ? counts : tolerated;
     into[type] = (into[type] ?? 0) + 1;
     if (isForbidden(level)) candidates.push({ type, txns, explain });
@@ -221,6 +226,7 @@ const verdict = (
       counts,
       tolerated,
       anomalies,
+      explainSteps: Math.round(explainStepsMax(committed) - explaining.left),
       not: names(not),
       alsoNot: names(violated.filter((level) => !not.includes(level))),
       strongest: names(strongest),
@@ -253,23 +259,38 @@ interface Contradiction {
   readonly level: Level;
 }
 
+/** False if the budget does not suffice. */
+const violates = (part: Committed, level: Level, budget: RemainingSteps): boolean =>
+  budget.left > 0 && decide(part, level, budget.left / 4, budget).kind === "violated";
+
+const minimizePart = (whole: Committed, txns: readonly number[], level: Level, budget: RemainingSteps): Committed =>
+  restrict(
+    whole,
+    minimalTransactions(whole, txns, (some) => violates(some, level, budget), budget),
+  );
+
 /** One contradiction for each of the weakest violated levels, then further disjoint ones for the violated claims. */
 const findContradictions = (
   { committed, findings }: Observed,
-  decisions: ReadonlyMap<Level, Decision>,
-  weakest: readonly Level[],
-  broken: readonly Level[],
-  stepsMax: number,
+  {
+    decisions,
+    weakest,
+    broken,
+  }: { decisions: ReadonlyMap<Level, Decision>; weakest: readonly Level[]; broken: readonly Level[] },
+  budget: RemainingSteps,
 ): readonly Contradiction[] => {
   const found: Contradiction[] = [];
-  const violates = (part: Committed, level: Level): boolean => decide(part, level, stepsMax).kind === "violated";
+  // For describing them.
+  const reserve = budget.left / 2;
   const add = (whole: Committed, txns: readonly number[], level: Level): void => {
     // A proof that goes through many possible writers is too expensive to repeat.
-    const isCheap = whole.alternatives === null || txns.length <= WRITERS_MAX;
-    const part = restrict(whole, isCheap ? minimalTransactions(whole, txns, (some) => violates(some, level)) : txns);
-    if (!isCheap) return void found.push({ part, level });
-    const weaker = listLevels(whole.readStep !== null).find((one) => implies(level, one) && violates(part, one));
-    if (weaker === undefined && whole.alternatives === null)
+    if (whole.alternatives !== null && txns.length > WRITERS_MAX)
+      return void found.push({ part: restrict(whole, txns), level });
+    const part = minimizePart(whole, txns, level, budget);
+    const weaker = listLevels(whole.readStep !== null).find(
+      (one) => implies(level, one) && violates(part, one, budget),
+    );
+    if (weaker === undefined && whole.alternatives === null && budget.left > reserve)
       throw new Error(`${level.name} was refuted without a proof`);
     found.push({ part, level: weaker ?? level });
   };
@@ -278,17 +299,16 @@ const findContradictions = (
     // Proven by single reads.
     if (decision.kind !== "violated" || decision.txns.length === 0) continue;
     const isShown = ({ part, level: other }: Contradiction): boolean =>
-      part.alternatives !== null && part.txns > WRITERS_MAX ? implies(level, other) : violates(part, level);
-    if (!found.some(isShown)) add(committed, decision.txns, level);
+      part.alternatives !== null && part.txns > WRITERS_MAX ? implies(level, other) : violates(part, level, budget);
+    if (budget.left > 0 && !found.some(isShown)) add(committed, decision.txns, level);
   }
   const explained = new Set(PROVED_BY_READS.flatMap((type) => findings.samples.get(type) ?? []).flatMap(txnsOf));
   for (const level of broken) {
-    for (let looked = 0; found.length < CONTRADICTIONS_MAX && looked < LOOKED_AT_MAX; ) {
+    while (found.length < CONTRADICTIONS_MAX && budget.left - countPassSteps(committed) > reserve) {
       for (const { part } of found) for (const txn of part.id) explained.add(txn);
       const others = [...committed.id.keys()].filter((txn) => !explained.has(committed.id[txn]!));
       const rest = restrict(committed, others);
-      looked += rest.txns;
-      const decision = decide(rest, level, Math.min(stepsMax, MORE_STEPS_MAX));
+      const decision = decide(rest, level, budget.left - reserve, budget);
       if (decision.kind !== "violated") break;
       add(rest, decision.txns, level);
     }
@@ -300,20 +320,18 @@ const findContradictions = (
 const PROVED_BY_READS = ["lost-update", "internal"];
 const CONTRADICTIONS_MAX = 10;
 const WRITERS_MAX = 40;
-/** For long histories, one example is sufficient. Limits the transactions and steps of the search for more. */
-const LOOKED_AT_MAX = 100_000;
-const MORE_STEPS_MAX = 1e7;
 
-const describeContradiction = (history: TxnHistory, whole: Committed, level: Level): Candidate => {
+const describeContradiction = (
+  history: TxnHistory,
+  { part: whole, level }: Contradiction,
+  budget: RemainingSteps,
+): Candidate => {
   const part = level === REPEATABLE_READ ? withoutMissedRows(whole) : whole;
   // Of several choices of writers, the likeliest is explained.
   const likeliest = { ...part, alternatives: null };
-  const violates = (some: Committed): boolean => decide(some, level, MORE_STEPS_MAX).kind === "violated";
-  const core =
-    part.alternatives === null
-      ? part
-      : restrict(likeliest, minimalTransactions(likeliest, [...part.id.keys()], violates));
-  const derivation = derive(core, level);
+  const core = part.alternatives === null ? part : minimizePart(likeliest, [...part.id.keys()], level, budget);
+  // A derivation tries both orders of all versions, which only a minimal part can afford.
+  const derivation = budget.left > 0 || core.txns <= WRITERS_MAX ? derive(core, level) : null;
   const txns = [...part.id, ...findWitnesses(history, core, derivation)];
   const explained = explainContradiction(history, { txns, core, derivation, level: level.name });
   const because = `a read has several possible writers, and each choice leads to a contradiction. With the likeliest, ${explained.because}`;

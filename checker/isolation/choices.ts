@@ -21,8 +21,9 @@ interface Conflict {
 
 /** Long histories are first repaired in overlapping windows of this many transactions, which is cheaper. */
 const WINDOW = 64;
-/** What a decision costs, in steps: in any case, and for each transaction and read. */
-const [CALL_STEPS, ITEM_STEPS] = [15_000, 200];
+
+/** What a decision costs in steps, before any search. */
+export const countPassSteps = ({ txns, readKey }: Committed): number => 15_000 + 200 * (txns + readKey.length);
 
 /** `decideChosen` decides a history without alternatives. */
 export function searchChoices(
@@ -35,7 +36,7 @@ export function searchChoices(
   const { chosen } = choices;
   let left = stepsMax;
   const decidePart = (part: Committed): Decision => {
-    left -= CALL_STEPS + ITEM_STEPS * (part.txns + part.readKey.length);
+    left -= countPassSteps(part);
     return left < 0 ? { kind: "unknown" } : decideChosen(part, left);
   };
   /** Changes choices until the transactions, and those drawn in by the changes, have the level. null if they then do. */

@@ -39,12 +39,18 @@ export type CommitOrder =
   | { readonly kind: "contradiction"; readonly txns: readonly number[] }
   | { readonly kind: "out of budget" };
 
-/** `workMax`: maximum number of edges to visit. */
-export const findCommitOrder = (committed: Committed, rule: CommitRule, order: Order, workMax: number): CommitOrder => {
+/** `workMax`: maximum number of edges to visit. `work`: how many it did. */
+export const findCommitOrder = (
+  committed: Committed,
+  rule: CommitRule,
+  order: Order,
+  workMax: number,
+): CommitOrder & { readonly work: number } => {
   const events = new Events(committed, rule, order);
   const position = firstOrder(events);
-  if (position === null) return { kind: "contradiction", txns: events.txnsOf(shortCycle(events.forwards)) };
-  return new Search(events, position, workMax).run();
+  if (position === null) return { kind: "contradiction", txns: events.txnsOf(shortCycle(events.forwards)), work: 0 };
+  const search = new Search(events, position, workMax);
+  return { ...search.run(), work: search.work };
 };
 
 /** The graph of events that must precede each other in any case. */
@@ -395,8 +401,12 @@ class Search {
     return this.#repairing().solver;
   }
 
+  get work(): number {
+    return this.#repair?.order.work ?? 0;
+  }
+
   get #isOutOfBudget(): boolean {
-    return this.#repair !== null && this.#repair.order.work > this.#workMax;
+    return this.work > this.#workMax;
   }
 
   run(): CommitOrder {

@@ -2,7 +2,8 @@
  * Decides which levels a history has. Each level has its own procedure, unless the result for another level implies it.
  */
 
-import { searchChoices } from "./choices.js";
+import type { RemainingSteps } from "../base/minimize.js";
+import { countPassSteps, searchChoices } from "./choices.js";
 import { type CommitRule, findCommitOrder } from "./commit-order.js";
 import { type Committed, restrict, withoutMissedRows } from "./committed.js";
 import { implies, type Level, READ_COMMITTED, REPEATABLE_READ } from "./levels.js";
@@ -21,18 +22,24 @@ export type Decision =
   | { readonly kind: "violated"; readonly txns: readonly number[] }
   | { readonly kind: "unknown" };
 
-/** `workMax`: maximum number of steps. */
-export const decide = (committed: Committed, level: Level, workMax: number): Decision => {
+/** `workMax`: maximum number of steps of the search. All steps are taken from `budget`, which does not limit them. */
+export const decide = (
+  committed: Committed,
+  level: Level,
+  workMax: number,
+  budget: RemainingSteps = { left: 0 },
+): Decision => {
   if (level === REPEATABLE_READ) {
-    const weak = decide(committed, READ_COMMITTED, workMax);
+    const weak = decide(committed, READ_COMMITTED, workMax, budget);
     if (weak.kind !== "holds") return weak;
     const items = withoutMissedRows(committed);
-    const found = decide(items, { ...level, name: "serializable" }, workMax);
+    const found = decide(items, { ...level, name: "serializable" }, workMax, budget);
     return found.kind === "holds" ? { chosen: items, ...found } : found;
   }
   if (committed.alternatives !== null) {
-    return searchChoices(committed, level, workMax, (chosen, left) => decide(chosen, level, left));
+    return searchChoices(committed, level, workMax, (chosen, left) => decide(chosen, level, left, budget));
   }
+  budget.left -= countPassSteps(committed);
   const { rule, order } = level;
   if (isCommitRule(rule)) {
     // Correct databases need no search.
@@ -40,6 +47,7 @@ export const decide = (committed: Committed, level: Level, workMax: number): Dec
     const events = txns === null ? null : serialEvents(txns);
     if (events !== null && replay(committed, level, events) === true) return { kind: "holds", events, replayed: level };
     const found = findCommitOrder(committed, rule, order, workMax);
+    budget.left -= found.work;
     if (found.kind === "order") return { kind: "holds", events: found.events };
     return found.kind === "contradiction" ? violated(found.txns) : { kind: "unknown" };
   }
@@ -112,7 +120,7 @@ export const decideAll = (
     next = nextOf(levels.filter((level) => !found.has(level)))
   ) {
     if (found.has(next)) continue;
-    const isSkipped = isCommitRule(next.rule) && !isNeeded(next) && passes++ >= passesMax;
+    const isSkipped = isCommitRule(next.rule) && !isNeeded(next) && ++passes > passesMax;
     const decision: Decision = isSkipped ? { kind: "unknown" } : decide(committed, next, stepsMax(next)!);
     settle(next, decision);
     if (decision.kind === "violated" && committed.txns > PART_MAX && decision.txns.length <= PART_MAX)

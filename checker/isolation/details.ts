@@ -89,6 +89,8 @@ export interface IsolationDetails {
   readonly tolerated: { readonly [type: string]: number };
   /** At most ten, the clearest first. */
   readonly anomalies: readonly ExplainedAnomaly[];
+  /** Steps that were used to find and minimize them. Absent if nothing was decided. */
+  readonly explainSteps?: number;
   /** The weakest levels that the history violates, then the stronger ones, whether or not they were claimed. */
   readonly not: readonly string[];
   readonly alsoNot: readonly string[];
