@@ -103,7 +103,7 @@ test("the objects of a workload under several keys are independent", () => {
   const options = { workload: { name: "set" } } as const;
   expect(verdictOf(inTurn(...adds, "read [2 nil] -> [2 [6]]"), options)).toBe("valid");
   expect(checkHistory(inTurn(...adds, "read [2 nil] -> [2 []]"), options).verdict.because).toBe(
-    "set: key 2: wrong final read (#6): 1 acknowledged element lost (6)",
+    "set: key 2: 1 element lost (6). Client 0 did not read 6 (#6) after client 0 had added it (#2), nor did any later read",
   );
 });
 

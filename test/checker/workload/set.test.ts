@@ -126,7 +126,7 @@ test("set: the verdict on the final read matches the definitions, and a correct 
       (value) => !wrong.includes(value) && seen.indexOf(value) !== seen.lastIndexOf(value),
     );
     const { details } = verdict;
-    expect([seed, details.lost, numbers(details.unexpected), details.duplicated]).toEqual([
+    expect([seed, details.lost, numbers(details.phantoms), details.duplicated]).toEqual([
       seed,
       lost,
       numbers(wrong),
