@@ -48,20 +48,20 @@ export function shrinkObjectHistory(history: readonly Operation[], model: Model<
 function shrinkOnce(history: readonly Operation[], model: Model<unknown>, { isIllegal, budget }: Proof): ShrunkHistory {
   const elements = new Set(history.flatMap((op) => model.elements?.(op) ?? []));
   const all = history.map((op) => ({ op, piece: nameOf(model, op) }));
-  const pieces: readonly Piece[] = [
-    ...[...elements].map((name): Piece => ({ kind: "element", name })),
-    ...[...new Set(all.flatMap(({ piece }) => piece ?? []))].map((name): Piece => ({ kind: "operations", name })),
-  ];
+  const ofElements = [...elements].map((name): Piece => ({ kind: "element", name }));
+  const groups = [...new Set(all.flatMap(({ piece }) => piece ?? []))].map(
+    (name): Piece => ({ kind: "operations", name }),
+  );
+  const pieces = [...ofElements, ...groups];
   const select = (from: typeof all, kept: readonly Piece[]): typeof all => {
     const names = new Set(kept.flatMap((piece) => (piece.kind === "operations" ? [piece.name] : [])));
     const left = new Set(kept.flatMap((piece) => (piece.kind === "element" ? [piece.name] : [])));
     return from.flatMap(({ op, piece }) => {
       if (piece !== null && !names.has(piece)) return [];
-      const reduced = model.restrict === undefined ? op : model.restrict(op, left);
+      const reduced = model.restrict === undefined || left.size === elements.size ? op : model.restrict(op, left);
       return reduced === null ? [] : { op: reduced, piece };
     });
   };
-  const partOf = (kept: readonly Piece[]): readonly Operation[] => select(all, kept).map(({ op }) => op);
   // Each attempt starts from what is left, so it gets cheaper as the part gets smaller.
   let current = all;
   const keep = (rest: readonly Piece[]): readonly Piece[] | null => {
@@ -70,17 +70,20 @@ function shrinkOnce(history: readonly Operation[], model: Model<unknown>, { isIl
     current = part;
     return rest;
   };
-  const kept = minimize(pieces, keep, budget);
+  // Removing elements rewrites every read, so few reads should be left by then.
+  const needed =
+    elements.size === 0 ? groups : minimize(groups, (rest) => keep([...ofElements, ...rest]) && rest, budget);
+  const kept = minimize([...ofElements, ...needed], keep, budget);
   const isKept = new Set(kept);
   const allReads = pieces.filter(
     (one) => isKept.has(one) || (one.kind === "operations" && one.name.startsWith("read ")),
   );
   const left = kept.flatMap((piece) => (piece.kind === "element" ? [piece.name] : []));
-  const [operations, original] = [partOf(kept), new Set(history)];
+  const [operations, original] = [current.map(({ op }) => op), new Set(history)];
   return {
     operations,
     isReduced: operations.some((op) => !original.has(op)),
     only: left.length === elements.size ? null : left,
-    withReads: partOf(allReads),
+    withReads: select(all, allReads).map(({ op }) => op),
   };
 }
