@@ -11,6 +11,8 @@ import type { Order } from "./levels.js";
 import { groupRows } from "../history/int-columns.js";
 import { type Committed, OPEN_END } from "./committed.js";
 
+type Times = Pick<Committed, "txns" | "process" | "begun" | "ended">;
+
 interface Completions {
   /** Transactions with a known outcome, in order of completion. */
   readonly txn: Int32Array;
@@ -18,7 +20,7 @@ interface Completions {
   readonly before: Int32Array;
 }
 
-const completionsOf = ({ txns, begun, ended }: Committed): Completions => {
+const completionsOf = ({ txns, begun, ended }: Times): Completions => {
   const byEnd = sortedBy(ended);
   const known = ended.reduce((count, end) => count + (end === OPEN_END ? 0 : 1), 0);
   const txn = byEnd.subarray(0, known);
@@ -53,7 +55,7 @@ export const linksOf = (committed: Committed, order: Order): number => (order ==
 
 /** `begin` and `end`: the nodes of a transaction's begin and end. `link`: the first link node. */
 export const addGivenOrder = (
-  committed: Committed,
+  committed: Times,
   order: Order,
   nodes: { readonly begin: (txn: number) => number; readonly end: (txn: number) => number; readonly link: number },
   edges: EdgeList,

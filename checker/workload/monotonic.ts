@@ -3,9 +3,11 @@
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
-import { addEdge, type EdgeList, createEdges, sortTopologically } from "../consistency/cycle.js";
+import { EdgeList, topological } from "../graph/digraph.js";
+import { shortCycle } from "../graph/short-cycle.js";
+import { addGivenOrder } from "../isolation/given-order.js";
 import type { Verdict } from "../verdict.js";
-import { unsupportedHistory, unknownVerdict, collectWitness } from "./evidence.js";
+import { completionOf, unsupportedHistory, unknownVerdict, collectWitness } from "./evidence.js";
 import { type MicroOp, parseMicroOps } from "./written-once.js";
 import { formatCount } from "../base/text.js";
 import { isObject } from "../base/json.js";
@@ -28,7 +30,6 @@ export interface MonotonicDetails {
 /** The values that one ok transaction read. */
 interface Observation {
   readonly op: Operation;
-  readonly completed: number;
   readonly seen: ReadonlyMap<string, number>;
 }
 
@@ -65,7 +66,7 @@ export const checkMonotonic = (
   const cycle = findCycle(observations, realTime);
   if (cycle.length > 0) {
     const shown = cycle.map((each, i) => ({
-      completed: each.completed,
+      completed: completionOf(each.op),
       because: explainPrecedence(each, cycle[(i + 1) % cycle.length] ?? each),
     }));
     const because = `some key decreases in every order: ${shown.map((each) => each.because).join("; ")}`;
@@ -118,7 +119,7 @@ const parseObservations = (history: History): Read => {
       if (seen.has(key) && seen.get(key) !== level && !added.has(key)) torn ??= { op, key };
       seen.set(key, level);
     }
-    if (seen.size > 0) observations.push({ op, completed: op.completed ?? op.invoked, seen });
+    if (seen.size > 0) observations.push({ op, seen });
   }
   return { ok: true, observations, torn };
 };
@@ -136,7 +137,7 @@ const parseLevel = (value: Json): number | null =>
  * completion and all later invocations. So the number of edges is linear in the size of the history.
  */
 const findCycle = (observations: readonly Observation[], realTime: boolean): readonly Observation[] => {
-  const edges = createEdges();
+  const edges = new EdgeList(observations.length);
   let nodes = observations.length;
   const byKey = new Map<string, { readonly level: number; readonly node: number }[]>();
   for (const [node, { seen }] of observations.entries()) {
@@ -145,11 +146,21 @@ const findCycle = (observations: readonly Observation[], realTime: boolean): rea
     }
   }
   for (const list of byKey.values()) nodes = addLevels(edges, nodes, list);
-  if (realTime) nodes = addTimes(edges, nodes, observations);
-  const sorted = sortTopologically(nodes, edges);
-  if (sorted.kind === "order") return [];
-  const through = sorted.edges.map((edge) => edges.from[edge]!);
-  return through.flatMap((node) => observations[node] ?? []);
+  const column = (read: (op: Operation) => number): Int32Array => Int32Array.from(observations, ({ op }) => read(op));
+  const times = {
+    txns: observations.length,
+    process: column(({ process }) => process),
+    begun: column(({ invoked }) => invoked),
+    ended: column(completionOf),
+  };
+  addGivenOrder(
+    times,
+    realTime ? "realtime" : null,
+    { begin: (node) => node, end: (node) => node, link: nodes },
+    edges,
+  );
+  const graph = edges.forwards(nodes + observations.length);
+  return topological(graph) === null ? shortCycle(graph).flatMap((node) => observations[node] ?? []) : [];
 };
 
 /** Without subtraction, because -Infinity - -Infinity is NaN. */
@@ -167,28 +178,14 @@ const addLevels = (
     if (each.level !== level) {
       // The node of the previous value, if any, precedes all observations of this one.
       before = level === null ? -1 : nodes - 1;
-      if (before >= 0) addEdge(edges, before, nodes, -1);
+      if (before >= 0) edges.add(before, nodes);
       level = each.level;
       nodes++;
     }
-    if (before >= 0) addEdge(edges, before, each.node, -1);
-    addEdge(edges, each.node, nodes - 1, -1);
+    if (before >= 0) edges.add(before, each.node);
+    edges.add(each.node, nodes - 1);
   }
   return nodes;
-};
-
-const addTimes = (edges: EdgeList, first: number, observations: readonly Observation[]): number => {
-  const byCompletion = [...observations.keys()].sort((a, b) => observations[a]!.completed - observations[b]!.completed);
-  for (const [i, node] of byCompletion.entries()) {
-    addEdge(edges, node, first + i, -1);
-    if (i > 0) addEdge(edges, first + i - 1, first + i, -1);
-  }
-  let done = 0;
-  for (const [node, { op }] of observations.entries()) {
-    while (done < byCompletion.length && observations[byCompletion[done]!]!.completed < op.invoked) done++;
-    if (done > 0) addEdge(edges, first + done - 1, node, -1);
-  }
-  return first + observations.length;
 };
 
 const explainPrecedence = (a: Observation, b: Observation): string => {
