@@ -98,9 +98,9 @@ const problemOf = (value: Json, checker: Name): string | null => {
     : null;
 };
 
-const isError = ({ low, value, high }: CounterRead): boolean => distance(low, value, high) > 0;
+const isError = (read: CounterRead): boolean => distance(read) > 0;
 
-const distance = (low: number, value: Json, high: number): number => {
+const distance = ({ low, value, high }: CounterRead): number => {
   const number = typeof value === "number" ? value : 0;
   return Math.max(low - number, number - high, 0);
 };
@@ -146,25 +146,23 @@ interface Sums {
 }
 
 /** Returns a function for the sums over all additions whose event precedes a given one. */
-const prefixSums = (adds: readonly Operation[], eventOf: (op: Operation) => number): ((event: number) => Sums) => {
+export const prefixSums = (
+  adds: readonly Operation[],
+  eventOf: (op: Operation) => number,
+): ((event: number) => Sums) => {
   const ordered = [...adds].sort((a, b) => eventOf(a) - eventOf(b));
   const events = ordered.map(eventOf);
   const sums: Sums[] = [{ positive: 0, negative: 0 }];
   for (const [i, { value }] of ordered.entries()) {
     const { positive, negative } = sums[i] ?? { positive: 0, negative: 0 };
-    const amount = typeof value === "number" ? value : 0;
+    const amount = Number(value);
     sums.push({ positive: positive + Math.max(0, amount), negative: negative + Math.min(0, amount) });
   }
   return (event) => sums[countBelow(events, event)]!;
 };
 
 const detailsOf = (adds: readonly Operation[], reads: number, errors: readonly CounterRead[]): CounterDetails => {
-  let worst: CounterRead | null = null;
-  for (const error of errors) {
-    const further =
-      worst === null || distance(error.low, error.value, error.high) > distance(worst.low, worst.value, worst.high);
-    if (further) worst = error;
-  }
+  const worst = errors.reduce<CounterRead | null>((a, b) => (a === null || distance(b) > distance(a) ? b : a), null);
   return {
     adds: countOutcomes(adds),
     reads,

@@ -11,6 +11,7 @@ import {
   unknownVerdict,
   unsupportedHistory,
 } from "./evidence.js";
+import { prefixSums } from "./counter.js";
 import { findFinalReads } from "./eventual-set.js";
 import { formatCount } from "../base/text.js";
 
@@ -83,18 +84,14 @@ const possibleSums = (adds: readonly Operation[]): ReadonlySet<number> => {
 };
 
 const findImpossibleReads = (adds: readonly Operation[], reads: readonly Operation[]): readonly Operation[] => {
-  const effective = adds.filter(({ type }) => type !== "fail");
-  let [next, positive, negative] = [0, 0, 0];
-  return reads
-    .toSorted((a, b) => completionOf(a) - completionOf(b))
-    .filter((read) => {
-      for (let add = effective[next]; add !== undefined && add.invoked < completionOf(read); add = effective[++next]) {
-        positive += Math.max(0, Number(add.value));
-        negative += Math.min(0, Number(add.value));
-      }
-      const value = Number(read.result);
-      return value > positive || value < negative;
-    });
+  const sumUntil = prefixSums(
+    adds.filter(({ type }) => type !== "fail"),
+    ({ invoked }) => invoked,
+  );
+  return reads.filter((read) => {
+    const { positive, negative } = sumUntil(completionOf(read));
+    return Number(read.result) > positive || Number(read.result) < negative;
+  });
 };
 
 const createDetails = (

@@ -21,24 +21,36 @@ export interface Finding {
   readonly proof: readonly Operation[];
 }
 
+/** How many violations there are of each kind, and the first ones. */
+export interface FindingDetails {
+  readonly counts: { readonly [kind: string]: number };
+  readonly errors: readonly Omit<Finding, "proof">[];
+}
+
+export const summarizeFindings = (findings: readonly Finding[]): FindingDetails => ({
+  counts: Object.fromEntries(countEach(findings.map(({ kind }) => kind))),
+  errors: findings.slice(0, SAMPLES_MAX).map(({ kind, because }) => ({ kind, because })),
+});
+
+/** `3 missed, 1 repeated` */
+export const formatCounts = ({ counts }: FindingDetails): string =>
+  Object.entries(counts)
+    .map(([kind, count]) => `${formatNumber(count)} ${kind}`)
+    .join(", ");
+
 /** The verdict for at least one finding. It explains the one whose proof is complete first, and counts all. */
 export function reportFindings(checker: string, findings: readonly Finding[], details: object): Verdict<unknown> {
   const sorted = findings
     .map((finding) => ({ ...finding, at: finding.proof.reduce((at, op) => Math.max(at, completionOf(op)), 0) }))
     .sort((a, b) => a.at - b.at);
-  const counts = countEach(sorted.map(({ kind }) => kind));
-  const total = [...counts].map(([kind, count]) => `${formatNumber(count)} ${kind}`).join(", ");
+  const found = summarizeFindings(sorted);
   const { because, proof } = sorted[0]!;
   return {
     status: "invalid",
     checker,
-    because: sorted.length === 1 ? because : `${because} (in all: ${total})`,
+    because: sorted.length === 1 ? because : `${because} (in all: ${formatCounts(found)})`,
     witness: collectWitness(proof),
-    details: {
-      ...details,
-      counts: Object.fromEntries(counts),
-      errors: sorted.slice(0, SAMPLES_MAX).map((one) => ({ kind: one.kind, because: one.because })),
-    },
+    details: { ...details, ...found },
   };
 }
 

@@ -8,13 +8,16 @@ import {
   completionOf,
   countOutcomes,
   collectWitness,
-  SAMPLES_MAX,
+  type Finding,
+  type FindingDetails,
+  formatCounts,
+  summarizeFindings,
   unknownVerdict,
   unsupportedHistory,
 } from "./evidence.js";
 import { formatCount } from "../base/text.js";
 import { isArray } from "../base/json.js";
-import { countBelow, countEach } from "../base/lists.js";
+import { countBelow } from "../base/lists.js";
 
 type KafkaErrorKind =
   | "phantom"
@@ -26,22 +29,12 @@ type KafkaErrorKind =
   | "lost"
   | "committed-too-far";
 
-interface KafkaError {
-  readonly kind: KafkaErrorKind;
-  /** The key of the log. */
-  readonly key: string;
-  readonly because: string;
-}
-
-export interface KafkaDetails {
+export interface KafkaDetails extends FindingDetails {
   readonly sends: { readonly ok: number; readonly info: number; readonly fail: number };
   /** Number of logs in all successful polls. */
   readonly polls: number;
   /** Number of different messages that were read. */
   readonly read: number;
-  readonly errorCount: number;
-  readonly counts: { readonly [kind: string]: number };
-  readonly errors: readonly KafkaError[];
 }
 
 /**
@@ -80,8 +73,7 @@ export const checkKafka = (history: History): Verdict<KafkaDetails> => {
   }
   const [first] = errors;
   if (first !== undefined) {
-    const counts = Object.entries(details.counts).map(([kind, count]) => `${count} ${kind}`);
-    const because = `${first.because} (${counts.join(", ")})`;
+    const because = `${first.because} (${formatCounts(details)})`;
     return { status: "invalid", checker, because, witness: collectWitness(first.proof), details };
   }
   if (details.read === 0) return unknownVerdict(checker, "no message was read", details);
@@ -130,10 +122,6 @@ const groupByKey = (sends: readonly Operation[], polls: readonly Poll[]): Readon
   return logs;
 };
 
-interface ProvenError extends KafkaError {
-  readonly proof: readonly Operation[];
-}
-
 /** A message with its offset, as returned by a send or a poll. */
 interface Observation {
   readonly offset: number;
@@ -149,7 +137,7 @@ class LogCheck {
   readonly #acknowledged: readonly Operation[];
   /** The first observation of each offset. */
   readonly #byOffset = new Map<number, Observation>();
-  readonly #errors = new Map<string, ProvenError>();
+  readonly #errors = new Map<string, Finding>();
 
   constructor(key: string, log: Log) {
     this.#key = key;
@@ -157,7 +145,7 @@ class LogCheck {
     this.#acknowledged = log.sends.filter(({ type }) => type === "ok");
   }
 
-  run(): readonly ProvenError[] {
+  run(): readonly Finding[] {
     this.#checkObservations();
     this.#checkSendOrder();
     const offsets = [...this.#byOffset.keys()].sort((a, b) => a - b);
@@ -170,7 +158,7 @@ class LogCheck {
   /** Several readers can find the same error, so it is identified by its text. */
   #add(kind: KafkaErrorKind, what: string, proof: readonly Operation[]): void {
     const because = `log ${this.#key}: ${what}`;
-    if (!this.#errors.has(because)) this.#errors.set(because, { kind, key: this.#key, because, proof });
+    if (!this.#errors.has(because)) this.#errors.set(because, { kind, because, proof });
   }
 
   #checkObservations(): void {
@@ -274,7 +262,7 @@ const createDetails = (
   sends: readonly Operation[],
   polls: readonly Poll[],
   logs: ReadonlyMap<string, Log>,
-  errors: readonly ProvenError[],
+  errors: readonly Finding[],
 ): KafkaDetails => {
   const countRead = (log: Log): number =>
     new Set(log.polls.flatMap(({ messages }) => messages.map(([, message]) => canonical(message)))).size;
@@ -282,8 +270,6 @@ const createDetails = (
     sends: countOutcomes(sends),
     polls: polls.length,
     read: [...logs.values()].reduce((sum, log) => sum + countRead(log), 0),
-    errorCount: errors.length,
-    counts: Object.fromEntries(countEach(errors.map(({ kind }) => kind))),
-    errors: errors.slice(0, SAMPLES_MAX).map(({ kind, key, because }) => ({ kind, key, because })),
+    ...summarizeFindings(errors),
   };
 };

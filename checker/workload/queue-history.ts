@@ -18,7 +18,7 @@ export interface QueueHistory {
   readonly elements: readonly Element[];
   readonly removals: readonly Removal[];
   /** Operations that found the queue empty: dequeues with the result null, and ok drains. */
-  readonly empties: readonly { readonly op: Operation; readonly completed: number; readonly drain: boolean }[];
+  readonly empties: readonly { readonly op: Operation; readonly completed: number }[];
   /** Dequeues of unknown outcome. Each may have removed one element. */
   readonly silent: readonly Operation[];
   /** A drain whose removed elements are unknown: it has no result, or not a list. */
@@ -30,7 +30,7 @@ export const parseQueueHistory = (history: History): QueueHistory => {
   const { all, idOf } = collectElements(history, "enqueue");
   const { emptyAnswers } = columnsOf(history);
   const removals: Removal[] = [];
-  const empties: { op: Operation; completed: number; drain: boolean }[] = [];
+  const empties: { op: Operation; completed: number }[] = [];
   const silent: Operation[] = [];
   let problem: QueueHistory["problem"] = null;
   const take = (op: Operation, value: Json): void => {
@@ -42,12 +42,11 @@ export const parseQueueHistory = (history: History): QueueHistory => {
     if (op.f === "drain" && op.type === "info")
       problem ??= { op, why: "drain with unknown outcome: the removed elements are not known" };
     if (op.type !== "ok") continue;
-    if (op.f === "dequeue" && (op.result === null || emptyAnswers.has(op.invoked)))
-      empties.push({ op, completed, drain: false });
+    if (op.f === "dequeue" && (op.result === null || emptyAnswers.has(op.invoked))) empties.push({ op, completed });
     else if (op.f === "dequeue") take(op, op.result);
     else if (op.f === "drain" && isArray(op.result)) {
       for (const value of op.result) take(op, value);
-      empties.push({ op, completed, drain: true });
+      empties.push({ op, completed });
     } else if (op.f === "drain") problem ??= { op, why: `drained ${JSON.stringify(op.result)}, expected a list` };
   }
   const enqueues = countOutcomes(history.operations.filter(({ f }) => f === "enqueue"));

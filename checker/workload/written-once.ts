@@ -6,7 +6,15 @@ import { addTo } from "../base/lists.js";
 import { copyOperation, endOf, type History, type Operation } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
 import { isArray } from "../base/json.js";
-import { collectWitness } from "./evidence.js";
+import { formatCount } from "../base/text.js";
+import {
+  collectWitness,
+  type Finding,
+  type FindingDetails,
+  summarizeFindings,
+  unknownVerdict,
+  unsupportedHistory,
+} from "./evidence.js";
 
 export interface KeyWrite {
   readonly op: Operation;
@@ -23,21 +31,12 @@ export interface GroupRead {
   readonly keys: readonly string[];
 }
 
-/** A read of a value that no write can explain. */
-interface PhantomRead {
-  readonly op: Operation;
-  readonly key: Json;
-  readonly value: Json;
-  /** The write of that key, if any: it failed, wrote another value, or began after the read. */
-  readonly write: Operation | null;
-}
-
-export interface WriteOnceHistory {
+interface WriteOnceHistory {
   /** By canonical key, including failed writes. */
   readonly writes: ReadonlyMap<string, KeyWrite>;
   /** ok reads without phantom values. */
   readonly reads: readonly GroupRead[];
-  readonly phantoms: readonly PhantomRead[];
+  readonly phantoms: readonly Finding[];
   /** Why the history cannot be checked; null if it can. */
   readonly problem: { readonly op: Operation; readonly why: string } | null;
 }
@@ -61,7 +60,7 @@ function toTransactions(operations: readonly Operation[]): readonly Operation[] 
 }
 
 /** Uses all operations whose value is a list of micro-operations [f, key, value], or else the writes and reads of ids. */
-export const parseWriteOnceHistory = (history: History): WriteOnceHistory => {
+const parseWriteOnceHistory = (history: History): WriteOnceHistory => {
   const { operations } = history;
   const hasSteps = operations.some(({ value }) => parseMicroOps(value) !== null);
   const writes = new Map<string, KeyWrite>();
@@ -90,7 +89,7 @@ export const parseWriteOnceHistory = (history: History): WriteOnceHistory => {
     }
   }
   const reads: GroupRead[] = [];
-  const phantoms: PhantomRead[] = [];
+  const phantoms: Finding[] = [];
   for (const op of readers) {
     if (op.type !== "ok") continue;
     const mops = parseMicroOps(op.result);
@@ -106,9 +105,9 @@ const readOf = (
   op: Operation,
   mops: readonly MicroOp[],
   writes: ReadonlyMap<string, KeyWrite>,
-): { readonly read: GroupRead; readonly phantoms: readonly PhantomRead[] } => {
+): { readonly read: GroupRead; readonly phantoms: readonly Finding[] } => {
   const seen = new Map<string, KeyWrite | null>();
-  const phantoms: PhantomRead[] = [];
+  const phantoms: Finding[] = [];
   for (const [, key, value] of mops) {
     const name = canonical(key);
     const write = writes.get(name) ?? null;
@@ -118,41 +117,56 @@ const readOf = (
     }
     const real = write !== null && write.op.type !== "fail" && canonical(write.value) === canonical(value);
     if (real && write.op.invoked < endOf(op)) seen.set(name, write);
-    else phantoms.push({ op, key, value, write: write?.op ?? null });
+    else phantoms.push(describePhantomRead(op, { key, value, write }));
   }
   const keys = [...seen.keys()].sort();
   return { read: { op, group: keys.join("\n"), keys, seen: keys.map((key) => seen.get(key) ?? null) }, phantoms };
 };
 
-/** Several operations that contradict each other. */
-export interface Contradiction<Shown> {
-  readonly shown: Shown & { readonly because: string };
-  readonly proof: readonly Operation[];
+/**
+ * The verdict of a checker. `find` returns the contradictions between the reads, and `describe` says what they are. Only reads
+ * that saw a part of their keys can show one.
+ */
+export function judgeWriteOnce(
+  history: History,
+  { checker, find, describe, confirm }: WriteOnceChecker,
+): Verdict<FindingDetails> {
+  const once = parseWriteOnceHistory(history);
+  const { reads, phantoms, problem } = once;
+  const found = find(once);
+  const details = summarizeFindings([...found, ...phantoms]);
+  if (problem !== null) return unsupportedHistory(checker, problem.op, problem.why, details);
+  const parts = [
+    ...found.slice(0, 1).map(({ because }) => `${describe(found.length)}: ${because}`),
+    ...phantoms.slice(0, 1).map(({ because }) => because),
+  ];
+  const witness = collectWitness([...found, ...phantoms].flatMap(({ proof }) => proof));
+  if (parts.length > 0) return { status: "invalid", checker, because: parts.join("; "), witness, details };
+  const partial = reads.filter(({ seen }) => seen.includes(null) && seen.some((write) => write !== null)).length;
+  return partial === 0
+    ? unknownVerdict(checker, `none of ${formatCount(reads.length, "read")} saw only a part of its keys`, details)
+    : { status: "valid", checker, because: confirm(formatCount(partial, "read")), witness, details };
 }
 
-/** The verdict for contradictions and phantom values; null if there are none. `what` describes the contradictions. */
-export const refute = <Details>(
-  checker: string,
-  what: string,
-  found: readonly Contradiction<unknown>[],
-  { phantoms }: WriteOnceHistory,
-  details: Details,
-): Verdict<Details> | null => {
-  if (found.length + phantoms.length === 0) return null;
-  const parts = [
-    ...found.slice(0, 1).map(({ shown }) => `${what}: ${shown.because}`),
-    ...phantoms.slice(0, 1).map(describePhantomRead),
-  ];
-  const proof = [...found.flatMap((each) => each.proof), ...phantoms.map(({ op }) => op)];
-  return { status: "invalid", checker, because: parts.join("; "), witness: collectWitness(proof), details };
-};
+interface WriteOnceChecker {
+  readonly checker: string;
+  readonly find: (once: WriteOnceHistory) => readonly Finding[];
+  readonly describe: (count: number) => string;
+  /** Says what these reads show if there is no contradiction. */
+  readonly confirm: (reads: string) => string;
+}
 
-const describePhantomRead = ({ op, key, value, write }: PhantomRead): string => {
+/** `write`: of that key, if there is one. */
+const describePhantomRead = (
+  op: Operation,
+  { key, value, write }: Omit<KeyWrite, "op"> & { write: KeyWrite | null },
+): Finding => {
   const why =
     write === null
       ? "which was never written"
-      : `but the write of that key (#${write.invoked}) failed, wrote another value or began later`;
-  return `client ${op.process} read ${JSON.stringify(key)} = ${JSON.stringify(value)} (#${op.invoked}), ${why}`;
+      : `but the write of that key (#${write.op.invoked}) failed, wrote another value or began later`;
+  const because = `client ${op.process} read ${JSON.stringify(key)} = ${JSON.stringify(value)} (#${op.invoked}), ${why}`;
+  return { kind: "phantom", because, proof: [op] };
 };
 
 export type MicroOp = readonly [f: string, key: Json, value: Json];

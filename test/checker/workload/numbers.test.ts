@@ -166,7 +166,7 @@ test("bank: errors are counted by kind, and the worst one is described", () => {
   });
   expect(verdict.because).toContain("6 of 7 reads");
   expect(verdict.because).toContain("Client 0 read a total of 9, expected 4 (#4)");
-  expect(verdict.details).toMatchObject({ lowest: 4, highest: 9, first: { invoked: 2 }, last: { invoked: 12 } });
+  expect(verdict.witness).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
   expect(checkBank(historyOf([...row(0, "transfer", {}, {})]), options).status).toBe("unknown");
 });
 
@@ -201,5 +201,5 @@ test("unique-ids: the witness contains all operations that returned the duplicat
     historyOf([...row(0, "generate", null, 7), ...row(1, "generate", null, 8), ...row(2, "generate", null, 7)]),
   );
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 4, 5] });
-  expect(verdict.details).toMatchObject({ range: [7, 8], duplicated: [{ id: 7, generated: [0, 4] }] });
+  expect(verdict.because).toBe("1 duplicated id: 7. Client 0 (#0) and client 2 (#4) both got 7");
 });

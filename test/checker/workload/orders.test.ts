@@ -131,18 +131,23 @@ test("a long fork names both reads and both writes", () => {
     historyOf([...wrote(0, "x"), ...wrote(1, "y"), ...read(2, 1, null), ...read(3, null, 1)]),
   );
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 2, 3, 4, 5, 6, 7] });
-  expect(verdict.details.forks[0]).toMatchObject({ reads: [5, 7], keys: ["x", "y"] });
+  expect(verdict.because).toBe(
+    '1 long fork: client 2 saw the write of "x" but not that of "y" (#4), client 3 the reverse (#6)',
+  );
 });
 
 test("a causal reversal names the read and both writes, and is not a long fork", () => {
   const history = historyOf([...wrote(0, "x"), ...wrote(1, "y"), ...read(2, null, 1)]);
-  expect(checkCausalReverse(history).details.reversals[0]).toMatchObject({ read: 5, missing: "x", seen: "y" });
+  expect(checkCausalReverse(history).because).toContain('client 2 saw the write of "y" (#2) but not that of "x" (#0)');
   expect(checkLongFork(history).status).toBe("valid");
 });
 
 test("reads that saw none or all of their keys prove nothing", () => {
   const history = historyOf([...read(2, null, null), ...wrote(0, "x"), ...wrote(1, "y"), ...read(2, 1, 1)]);
-  expect(checkLongFork(history)).toMatchObject({ status: "unknown", details: { early: 1, late: 1 } });
+  expect(checkLongFork(history)).toMatchObject({
+    status: "unknown",
+    because: "none of 2 reads saw only a part of its keys",
+  });
   expect(checkCausalReverse(history).status).toBe("unknown");
 });
 
