@@ -1,12 +1,11 @@
 /** Reduces a history that is not sequentially consistent to a small part that has no order either. */
 
-import { type EdgeList, indexOutgoing } from "./cycle.js";
+import type { EdgeList } from "./cycle.js";
+import { groupRows } from "../history/int-columns.js";
 import type { Operation } from "../history/operation.js";
 import { type StepBudget, spend } from "./finding.js";
-import { Saturation } from "./forced.js";
-import { type InitialValues, NO_WRITER, NONE, type Programs, buildPrograms, SEVERAL_WRITERS } from "./programs.js";
+import { type InitialValues, NO_WRITER, NONE, type Programs, buildPrograms } from "./programs.js";
 import { searchOrder } from "./sequential-search.js";
-import { tryOrders } from "./trial.js";
 import { minimize } from "../base/minimize.js";
 
 /** Limits on the path searches for reasons, and on the number of operations to minimize. */
@@ -24,7 +23,7 @@ export const findCycleReasons = (
 ): ReadonlySet<number> => {
   const nodes = new Set<number>();
   const agenda = new Set(cycle);
-  const links = indexOutgoing(programs.operations.length, edges);
+  const links = groupRows(Int32Array.from(edges.from), programs.operations.length);
   let searches = 0;
   // The loop also visits the edges that are added to the set while it runs.
   for (const edge of agenda) {
@@ -44,7 +43,7 @@ export const findCycleReasons = (
 /** Edges of a shortest path that uses only edges with a lower number than `before`. */
 const findPath = (
   edges: EdgeList,
-  { first, list }: ReturnType<typeof indexOutgoing>,
+  { start: first, rows: list }: ReturnType<typeof groupRows>,
   { start, end, before }: { readonly start: number; readonly end: number; readonly before: number },
 ): number[] => {
   const reachedBy = new Map<number, number>();
@@ -75,14 +74,8 @@ const findPath = (
  */
 export const hasNoOrder = (programs: Programs, budget: StepBudget): boolean => {
   if (programs.source.includes(NO_WRITER)) return false;
-  if (!programs.source.includes(SEVERAL_WRITERS)) {
-    const found = searchOrder(programs, budget);
-    return found.kind === "cycle" || found.kind === "exhausted";
-  }
-  const forced = new Saturation(programs, budget);
-  const found = forced.saturate();
-  if (found.kind !== "order") return found.kind === "cycle";
-  return tryOrders(programs, forced.edges, budget).kind === "none";
+  const { kind } = searchOrder(programs, budget);
+  return kind === "cycle" || kind === "exhausted";
 };
 
 /**

@@ -43,21 +43,3 @@ export const sortTopologically = (
     return from.findIndex((each, edge) => each === a && to[edge] === b);
   }
 };
-
-/** Edges by source node: those of node n are list[first[n]] .. list[first[n + 1] - 1]. */
-export const indexOutgoing = (
-  count: number,
-  { from }: EdgeList,
-): { readonly first: Int32Array; readonly list: Int32Array } => {
-  const first = new Int32Array(count + 1);
-  for (const node of from) first[node + 1] = first[node + 1]! + 1;
-  for (let node = 0; node < count; node++) first[node + 1] = first[node + 1]! + first[node]!;
-  const fill = first.slice();
-  const list = new Int32Array(from.length);
-  for (const [edge, node] of from.entries()) {
-    const place = fill[node]!;
-    list[place] = edge;
-    fill[node] = place + 1;
-  }
-  return { first, list };
-};

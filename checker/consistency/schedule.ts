@@ -7,7 +7,8 @@
  * two writes, and no order can contain all of these choices.
  */
 
-import { type EdgeList, indexOutgoing } from "./cycle.js";
+import { groupRows } from "../history/int-columns.js";
+import type { EdgeList } from "./cycle.js";
 import { INITIAL_VALUE, NONE, type Programs } from "./programs.js";
 import { Heap } from "../graph/heap.js";
 import { addTo } from "../base/lists.js";
@@ -47,7 +48,7 @@ class Schedule {
     const count = programs.operations.length;
     this.#programs = programs;
     this.#edges = edges;
-    ({ first: this.#first, list: this.#list } = indexOutgoing(count, edges));
+    ({ start: this.#first, rows: this.#list } = groupRows(Int32Array.from(edges.from), count));
     this.#waiting = new Int32Array(count);
     for (const to of edges.to) this.#waiting[to] = this.#waiting[to]! + 1;
     this.#due = new Int32Array(count + programs.keys);

@@ -1,5 +1,5 @@
 /**
- * Decides sequential consistency for histories in which every read identifies its write.
+ * Decides sequential consistency. `trial.ts` searches if values repeat; the following applies if every read identifies its write.
  *
  * It alternates between computing constraints (`forced.ts`) and trying to build an order (`schedule.ts`). A failed attempt
  * returns choices of which every order must reverse at least one. So either the first is reversed; or the first holds and
@@ -11,9 +11,10 @@ import type { EdgeList } from "./cycle.js";
 import { spend, type StepBudget } from "./finding.js";
 import { computeAnchors } from "./anchors.js";
 import { BY_CHOICE, Saturation } from "./forced.js";
-import type { Programs } from "./programs.js";
+import { type Programs, SEVERAL_WRITERS } from "./programs.js";
 import { isValidOrder } from "./replay.js";
 import { type OrderChoice, scheduleOperations } from "./schedule.js";
+import { tryOrders } from "./trial.js";
 
 export type OrderSearchResult =
   /** An order, verified by replaying it. */
@@ -34,6 +35,7 @@ interface Case {
 }
 
 export const searchOrder = (programs: Programs, budget: StepBudget): OrderSearchResult => {
+  if (programs.source.includes(SEVERAL_WRITERS)) return searchAmbiguous(programs, budget);
   const forced = new Saturation(programs, budget);
   const { edges } = forced;
   const anchors = computeAnchors(programs);
@@ -63,6 +65,18 @@ export const searchOrder = (programs: Programs, budget: StepBudget): OrderSearch
     cases++;
     if (next === "none") return { kind: "exhausted", nodes: [...involved], cases };
   }
+};
+
+/** For repeated values: computes the constraints of the unambiguous reads, then searches all orders. */
+const searchAmbiguous = (programs: Programs, budget: StepBudget): OrderSearchResult => {
+  const forced = new Saturation(programs, budget);
+  const first = forced.saturate();
+  if (first.kind === "cycle") return { kind: "cycle", cycle: first.cycle, edges: forced.edges };
+  if (first.kind === "budget") return { kind: "budget", placed: 0 };
+  const tried = tryOrders(programs, forced.edges, budget);
+  if (tried.kind === "none") return { kind: "exhausted", nodes: [...programs.operations.keys()], cases: 0 };
+  if (tried.kind === "order" && !isValidOrder(programs, tried.nodes)) return { kind: "budget", placed: 0 };
+  return tried;
 };
 
 /** Choices between writes that are close in time come first, because they are the most likely to be wrong. */

@@ -11,9 +11,7 @@ import type { SequentialDetails } from "./sequential-details.js";
 import { BY_SESSION } from "./cycle.js";
 import { BY_CHOICE, Saturation } from "./forced.js";
 import { NO_WRITER, type Programs, buildPrograms, programsOf, SEVERAL_WRITERS } from "./programs.js";
-import { isValidOrder } from "./replay.js";
 import { type OrderSearchResult, searchOrder } from "./sequential-search.js";
-import { tryOrders } from "./trial.js";
 import { formatCount } from "../base/text.js";
 
 export interface SequentialOptions {
@@ -60,55 +58,34 @@ export const checkSequential = (history: History, options: SequentialOptions = {
 
 const SHOWN_MAX = 100;
 
-/** The order found for a valid history; null if there is none. */
-export const sequentialOrder = (history: History, options: SequentialOptions = {}): readonly Operation[] | null => {
-  const { programs } = programsOf(history);
-  const { nodes } = findVerdict(programs, { steps: 0, stepsMax: options.stepsMax ?? STEPS_MAX });
-  return nodes === null ? null : nodes.flatMap((node) => programs.operations[node] ?? []);
-};
-
 interface Found {
   readonly kind: "valid" | "invalid" | "unknown";
   readonly because: string;
   readonly placed: number;
-  readonly nodes: readonly number[] | null;
   readonly pattern?: string;
   readonly core?: readonly Operation[];
 }
 
 const findVerdict = (programs: Programs, budget: StepBudget): Found => {
   const { operations, source } = programs;
-  const none = { placed: 0, nodes: null };
   const reads = source.reduce((sum, seen) => sum + (seen >= SEVERAL_WRITERS || seen === NO_WRITER ? 1 : 0), 0);
-  if (reads === 0) return { ...none, kind: "unknown", because: "No read succeeded, so there is nothing to check." };
+  if (reads === 0) return { placed: 0, kind: "unknown", because: "No read succeeded, so there is nothing to check." };
   const thinAir = source.findIndex((seen, node) => seen === NO_WRITER && programs.required[node] === 1);
   const phantom = operations[thinAir];
   if (phantom !== undefined) {
     const because = `Client ${phantom.process} read ${formatValue(valueRead(phantom))} (#${phantom.invoked}), which was never written.`;
-    return { ...none, kind: "invalid", because, pattern: "thin air", core: [phantom] };
+    return { placed: 0, kind: "invalid", because, pattern: "thin air", core: [phantom] };
   }
-  const decided = source.includes(SEVERAL_WRITERS) ? searchAmbiguous(programs, budget) : searchOrder(programs, budget);
+  const decided = searchOrder(programs, budget);
   if (decided.kind === "order") {
     const because = `One order of all ${decided.nodes.length} operations explains every read.`;
-    return { kind: "valid", because, placed: decided.nodes.length, nodes: decided.nodes };
+    return { kind: "valid", because, placed: decided.nodes.length };
   }
   if (decided.kind === "budget") {
     const because = `Not decided within the budget of ${budget.stepsMax} steps: the longest order found has ${decided.placed} of ${operations.length} operations.`;
-    return { kind: "unknown", because, placed: decided.placed, nodes: null };
+    return { kind: "unknown", because, placed: decided.placed };
   }
-  return { ...none, kind: "invalid", ...explainRefutation(programs, decided) };
-};
-
-/** For repeated values: computes the constraints of the unambiguous reads, then searches all orders. */
-const searchAmbiguous = (programs: Programs, budget: StepBudget): OrderSearchResult => {
-  const forced = new Saturation(programs, budget);
-  const first = forced.saturate();
-  if (first.kind === "cycle") return { kind: "cycle", cycle: first.cycle, edges: forced.edges };
-  if (first.kind === "budget") return { kind: "budget", placed: 0 };
-  const tried = tryOrders(programs, forced.edges, budget);
-  if (tried.kind === "none") return { kind: "exhausted", nodes: [...programs.operations.keys()], cases: 0 };
-  if (tried.kind === "order" && !isValidOrder(programs, tried.nodes)) return { kind: "budget", placed: 0 };
-  return tried;
+  return { placed: 0, kind: "invalid", ...explainRefutation(programs, decided) };
 };
 
 type Refuted = OrderSearchResult & { readonly kind: "cycle" | "exhausted" };

@@ -11,7 +11,8 @@
  * limit and can prove that there is no order.
  */
 
-import { type EdgeList, indexOutgoing } from "./cycle.js";
+import { groupRows } from "../history/int-columns.js";
+import type { EdgeList } from "./cycle.js";
 import { spend, type StepBudget } from "./finding.js";
 import { NONE, type Programs } from "./programs.js";
 
@@ -78,7 +79,7 @@ class Trial {
     this.#edges = edges;
     this.#departure = departure;
     const count = programs.operations.length;
-    ({ first: this.#first, list: this.#list } = indexOutgoing(count, edges));
+    ({ start: this.#first, rows: this.#list } = groupRows(Int32Array.from(edges.from), count));
     this.#waiting = new Int32Array(count);
     for (const to of edges.to) this.#waiting[to] = this.#waiting[to]! + 1;
     this.#next = programs.start.slice(0, programs.processes.length);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkSequential, sequentialOrder } from "../../../checker/consistency/sequential.js";
+import { checkSequential } from "../../../checker/consistency/sequential.js";
 import { withInitial } from "../../../checker/history/initial.js";
 import type { History } from "../../../checker/history/operation.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
@@ -140,8 +140,6 @@ const SHAPES: readonly Shape[] = [
 const verifyVerdict = (given: History): string => {
   const verdict = checkSequential(given);
   const text = `${verdict.because} ${textOf(given)}`;
-  const order = sequentialOrder(given);
-  expect(order !== null, text).toBe(verdict.status === "valid");
   if (verdict.status === "invalid") {
     expect(verdict.witness.length, text).toBeGreaterThan(0);
     const part = given.operations.filter(({ invoked }) => verdict.witness.includes(invoked));
