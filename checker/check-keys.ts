@@ -10,21 +10,11 @@ import { builtInName, type Model } from "./model/model.js";
 import { casPair } from "./model/register.js";
 import { createScannedKv, isScan } from "./model/scan.js";
 import { isRefused } from "./model/answer.js";
-import type { KeyCheck, KeyResult } from "./linearizability/key-check.js";
-import { createExplainBudget, STEPS_MAX } from "./linearizability/merge.js";
+import type { KeyCheck } from "./linearizability/key-check.js";
 import { ObjectKey } from "./linearizability/object-key.js";
 import { registersIn } from "./linearizability/register-history.js";
 import { RegisterKey } from "./linearizability/register-key.js";
 import { effective, isRegisterModel, splitIntoParts } from "./linearizability/split.js";
-
-export interface KeyOptions {
-  /** Search steps for this key. Default: 40 million. */
-  readonly stepsMax?: number;
-  /** Whether to produce a counterexample for an invalid key. Default: true. */
-  readonly explain?: boolean;
-  /** Whether to find the order of a valid key. Default: false. */
-  readonly order?: boolean;
-}
 
 /** The checks of all parts. Those that need no search are already decided. */
 export function createKeyChecks(model: Model<unknown>, history: History, initial?: Json): KeyCheck[] {
@@ -75,20 +65,3 @@ function checkAsRegister(model: Model<unknown>, operations: readonly Operation[]
   });
   return new RegisterKey(registersIn(columnsFrom(accesses), initial)[0]!);
 }
-
-export const summarizeKeyCheck = (
-  check: KeyCheck,
-  options: KeyOptions,
-  budget = createExplainBudget([check]),
-): KeyResult => ({
-  key: check.key,
-  operations: check.operations,
-  answer: check.answer,
-  steps: check.steps,
-  reached: check.reached,
-  isOutOfMemory: check.answer === "unknown" && !check.isOpen,
-  ...(options.order === true && check.answer === "valid"
-    ? { order: check.findOrder(options.stepsMax ?? STEPS_MAX) }
-    : {}),
-  counterexample: options.explain !== false && check.answer === "invalid" ? check.explain(budget) : null,
-});

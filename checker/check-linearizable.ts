@@ -14,15 +14,8 @@ import type { History } from "./history/operation.js";
 import type { Verdict } from "./verdict.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
 import type { KeyCheck, KeyResult } from "./linearizability/key-check.js";
-import { createKeyChecks, summarizeKeyCheck } from "./check-keys.js";
-import {
-  createExplainBudget,
-  EXPLAINED_MAX,
-  type Found,
-  ROUND_STEPS,
-  STEPS_MAX,
-  mergeResults,
-} from "./linearizability/merge.js";
+import { createKeyChecks } from "./check-keys.js";
+import { createExplainBudget, EXPLAINED_MAX, ROUND_STEPS, STEPS_MAX, mergeResults } from "./linearizability/merge.js";
 import { choose, type ModelChoice } from "./linearizability/split.js";
 
 /** The model, and the limits of the search. */
@@ -35,32 +28,32 @@ export interface LinearizableOptions extends ModelChoice {
   readonly order?: boolean;
 }
 
-/** @throws ModelError if a user's model throws, changes a state, or breaks one of its declarations */
 /**
  * Decides linearizability (Herlihy and Wing 1990, section 2.2). `unknown` if the step budget runs out.
  *
+ * @throws ModelError if a user's model throws, changes a state, or breaks one of its declarations
  * @example
  * const { status, because } = checkLinearizable(history, { model: casRegister });
  */
-export const checkLinearizable = (
+export function checkLinearizable(
   history: History,
   options: LinearizableOptions = {},
-): Verdict<LinearizabilityDetails> => mergeResults(checkAllKeys(history, options));
-
-/** The results of all keys, which `mergeResults` combines into the verdict. */
-function checkAllKeys(history: History, options: LinearizableOptions = {}): Found {
+): Verdict<LinearizabilityDetails> {
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const chosen = choose(history, options);
-  if (chosen.kind === "none") return { model: chosen.name, results: [], stepsMax, problem: chosen.because };
+  if (chosen.kind === "none")
+    return mergeResults({ model: chosen.name, results: [], stepsMax, problem: chosen.because });
   const { model } = chosen;
   const { checks, abandoned } = searchKeys(createKeyChecks(model, history, options.initial), stepsMax);
   const explainedMax = options.explain === false ? 0 : EXPLAINED_MAX;
   const explained = new Set(checks.filter(({ answer }) => answer === "invalid").slice(0, explainedMax));
   const budget = createExplainBudget(checks);
-  const results = checks.map((check) =>
-    summarizeKeyCheck(check, { ...options, explain: explained.has(check) && budget.left > 0 }, budget),
-  );
-  return { model: model.name, results: [...results, ...abandoned], stepsMax, problem: null };
+  const results = checks.map((check) => ({
+    ...check.result,
+    ...(options.order === true && check.answer === "valid" && { order: check.findOrder(stepsMax) }),
+    counterexample: explained.has(check) && budget.left > 0 ? check.explain(budget) : null,
+  }));
+  return mergeResults({ model: model.name, results: [...results, ...abandoned], stepsMax, problem: null });
 }
 
 /** Steps of all keys together in which they take turns: about a second. */
@@ -81,7 +74,7 @@ function searchKeys(checks: KeyCheck[], stepsMax: number): { checks: KeyCheck[];
       check.search(Math.min(round, stepsMax - check.steps));
     isInvalid = check.answer === "invalid";
     if (check.answer !== "unknown") continue;
-    abandoned.push(summarizeKeyCheck(check, {}));
+    abandoned.push(check.result);
     checks.splice(i--, 1);
   }
   return { checks, abandoned };

@@ -1,23 +1,33 @@
 /** Explains counterexamples of registers: finds their pattern and describes it in one sentence. */
 
-import type { Json } from "../history/event.js";
+import { sameJson } from "../base/json.js";
 import type { Operation } from "../history/operation.js";
 import { valueRead, valueWritten } from "../model/register.js";
 import { describeUniquely, formatShort, shownOperation } from "./counterexample.js";
 import type { Counterexample } from "../linearizability/details.js";
-import { type Part, positionsOf } from "./part.js";
+import { createPartInput, type Part, positionsOf } from "./part.js";
 import { INIT, NONE, type RegisterHistory } from "../linearizability/register-history.js";
-import { type ExplainedSteps, explainSteps } from "./register-steps.js";
+import {
+  type DeadEndDetails,
+  describeBlockedOperation,
+  describeDeadEnds,
+  describeFurthestOrder,
+  type PositionNames,
+} from "./dead-ends.js";
+import { exploreOrders, findBlockedOperation } from "./orders.js";
 import type { ShrinkResult } from "./shrink.js";
 import { Sources } from "../linearizability/sources.js";
 
 /** Maximum number of operations named in a sentence; further ones are counted. */
 const NAMED_MAX = 6;
+/** Larger parts have too many orders to explore. */
+const EXPLORED_MAX = 24;
+const NODES_MAX = 5000;
 
 interface Reason {
   readonly pattern: string;
   readonly because: string;
-  readonly steps?: ExplainedSteps["data"];
+  readonly steps?: DeadEndDetails;
 }
 
 /** Explains a minimal part of a history that is not linearizable. */
@@ -59,7 +69,7 @@ function impossibleValue({ history, sources }: RegisterPart, i: number): Reason 
   const first = operations[setters[0] ?? NONE];
   const saw = sentenceOf(op);
   if (first === undefined) {
-    const failed = history.failed.find((other) => sameText(valueWritten(other), valueRead(op)));
+    const failed = history.failed.find((other) => sameJson(valueWritten(other), valueRead(op)));
     if (failed !== undefined) {
       return { pattern: "read of a failed write", because: `${saw}, but ${phraseOf(failed)} had failed` };
     }
@@ -138,24 +148,30 @@ function newThenOld({ history, positions, sources }: RegisterPart): Reason | nul
 }
 
 function noOrder({ history, positions, part, until }: RegisterPart): Reason {
-  const operations = positions.flatMap((i) => history.operations[i] ?? []);
-  const named = (describe: (op: Operation) => string): ((i: number) => string) => {
-    const describeOne = describeUniquely(operations, describe);
-    return (i) => describeOne(history.operations[i]!);
-  };
-  const names = {
-    phraseOf: named(phraseOf),
-    sentenceOf: named(sentenceOf),
-    valueOf: (value: number) => formatShort(history.values[value] ?? null),
-  };
-  const steps = explainSteps({ history, part, until, names });
-  if (steps !== null) return { pattern: "no order", because: steps.because, steps: steps.data };
+  const operations = positions.map((i) => history.operations[i]!);
+  const input = createPartInput(history, part, until);
+  const shown = [...positions.keys()];
+  const query = { shown, starts: [{ state: INIT, done: [] }], nodesMax: NODES_MAX };
+  const orders = positions.length > EXPLORED_MAX ? null : exploreOrders(input, query);
+  if (orders?.answer === "illegal") {
+    const [phrase, sentence] = [describeUniquely(operations, phraseOf), describeUniquely(operations, sentenceOf)];
+    const names: PositionNames = {
+      indexOf: (i) => operations[i]!.invoked,
+      phraseOf: (i) => phrase(operations[i]!),
+      sentenceOf: (i) => sentence(operations[i]!),
+      stateOf: (state) => `the register holds ${formatShort(history.values[state] ?? null)}`,
+    };
+    const blocked = findBlockedOperation(input, orders, shown);
+    const because =
+      blocked === null
+        ? describeFurthestOrder(input, { shown, orders, names })
+        : describeBlockedOperation(blocked, shown.length - 1, names);
+    return { pattern: "no order", because, steps: describeDeadEnds(input, { shown, orders, names }) };
+  }
   const first = operations.slice(0, NAMED_MAX).map(sentenceOf).join(", ");
   const more = operations.length > NAMED_MAX ? ` and ${operations.length - NAMED_MAX} more` : "";
   return { pattern: "no order", because: `no order explains these ${operations.length} operations: ${first}${more}` };
 }
-
-const sameText = (a: Json, b: Json): boolean => JSON.stringify(a) === JSON.stringify(b);
 
 /** "client 1's write of 7", "client 2's read of 7", "client 3's cas from 7 to 8" */
 function phraseOf(op: Operation): string {

@@ -1,5 +1,6 @@
 /** Initial values of registers other than null. */
 
+import { nameKey } from "../model/predicate.js";
 import type { Json } from "./event.js";
 import type { History } from "./operation.js";
 import { canonical } from "./canonical.js";
@@ -55,7 +56,7 @@ function initialValues(
 function readingNothing(history: TxnHistory, initial: Initial): TxnHistory {
   const { mopKind, mopTarget, elementKey, keys } = history;
   const isWritten = findWritten(history);
-  const names = Array.from({ length: keys }, (_, key) => textOf(history.keyName(key)));
+  const names = Array.from({ length: keys }, (_, key) => nameKey(history.keyName(key)));
   const values = initialValues(initial, names, () => findUnwritten(history));
   const isInitial = Array.from(elementKey, (key, element) => {
     const value = values.get(names[key]!);
@@ -76,8 +77,6 @@ function readingNothing(history: TxnHistory, initial: Initial): TxnHistory {
   };
 }
 
-const textOf = (name: Json): string => (typeof name === "string" ? name : JSON.stringify(name));
-
 function findWritten({ mopKind, mopTarget, elements }: TxnHistory): Uint8Array {
   const isWritten = new Uint8Array(elements);
   for (const [mop, element] of mopTarget.entries()) if (mopKind[mop] === WRITE) isWritten[element] = 1;
@@ -88,7 +87,7 @@ function findWritten({ mopKind, mopTarget, elements }: TxnHistory): Uint8Array {
 function findUnwritten(history: TxnHistory): ReadonlyMap<string, Json> {
   const found = new Map<string, Json>();
   for (const [element, isWritten] of findWritten(history).entries()) {
-    const key = isWritten === 1 ? null : textOf(history.keyName(history.elementKey[element]!));
+    const key = isWritten === 1 ? null : nameKey(history.keyName(history.elementKey[element]!));
     if (key !== null && !found.has(key)) found.set(key, history.elementValue(element));
   }
   return found;

@@ -31,11 +31,6 @@ export class Pairing {
     return null;
   }
 
-  /** Counts a line that is not an event, for example of another tool's nemesis. */
-  skip(): void {
-    this.#events++;
-  }
-
   history(): History {
     const run = this.#run.length === 0 ? {} : { run: this.#run };
     return { operations: this.#operations, faults: this.#faults, ...run, events: this.#events };

@@ -27,7 +27,7 @@ import {
 import { type JepsenTest, translateWorkloads } from "./jepsen.js";
 import { Mapper } from "./mapper.js";
 import { parseMapping, type RecordFunction } from "./mapping.js";
-import { repetitionsIn } from "./distinct-values.js";
+import { findRepeatedValues } from "./distinct-values.js";
 import type { FormatReader, Input } from "./input.js";
 import { HistoryBuilder, type Irregularities, type Problem, Problems } from "./history-builder.js";
 import { isSessionLine, SessionFormat } from "./session-format.js";
@@ -230,7 +230,7 @@ export class HistoryReader {
     const numbered = values === "numbers" ? withNumbers(literal) : literal;
     const history = returns === "state" ? withReturnedStates(numbered) : numbered;
     if (this.#options.distinctValues === true)
-      for (const { line, message } of this.#repetitions(history)) problems.add(line, message);
+      for (const { line, message } of findRepeatedValues(columnsOf(history))) problems.add(line, message);
     if (problems.count > tolerated) return refusal();
     // kvtest's own records leave nothing open.
     const isRun = (history.run?.length ?? 0) > 0;
@@ -315,14 +315,6 @@ export class HistoryReader {
     if (format === "table") return new TableFormat(input);
     if (format === "binary") return new BinaryFormat(input);
     return new SessionFormat(input);
-  }
-
-  #repetitions(history: History): readonly Problem[] {
-    const { lines } = columnsOf(history);
-    return repetitionsIn(history).map(({ invoked, before, what }) => {
-      const why = before === null ? "it is the initial value" : `line ${lines[before]} wrote it before`;
-      return { line: lines[invoked]!, message: `${what} although ${why}: every value must be written once` };
-    });
   }
 }
 

@@ -3,6 +3,7 @@
  * that contradict each other.
  */
 
+import { countBelow } from "../base/lists.js";
 import { OK, FAIL, type TxnHistory } from "../history/transaction-columns.js";
 import { type Finding, type Findings, INITIAL } from "./finding.js";
 import { agreedLength, lastRead, type VersionLists } from "./version-lists.js";
@@ -84,15 +85,6 @@ const findInvalidElements = (
     }
     return found;
   });
-};
-
-const countBelow = (positions: readonly number[], length: number): number => {
-  let count = 0;
-  for (const position of positions) {
-    if (position >= length) break;
-    count++;
-  }
-  return count;
 };
 
 /** Lists of one key must be prefixes of each other. Reports one finding per key where they are not. */

@@ -40,6 +40,12 @@ export abstract class KeyCheck {
     if (!this.isOpen) this.#search = null;
   }
 
+  get result(): KeyResult {
+    const { key, operations, answer, steps, reached, isOpen } = this;
+    const isOutOfMemory = answer === "unknown" && !isOpen;
+    return { key, operations, answer, steps, reached, isOutOfMemory, counterexample: null };
+  }
+
   /** The invocations of a valid key in a legal order; null if none is found in `stepsMax` steps. */
   findOrder(stepsMax: number): number[] | null {
     const input = this.createInput();

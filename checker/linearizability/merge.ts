@@ -20,20 +20,15 @@ export const createExplainBudget = (checks: readonly KeyCheck[]): RemainingSteps
   left: checks.reduce((sum, { operations, steps }) => sum + 12 * operations + steps, 2_000_000),
 });
 
-export interface Found {
+interface Found {
   readonly model: string;
   readonly results: readonly KeyResult[];
-  readonly stepsMax?: number;
+  readonly stepsMax: number;
   /** Why nothing could be checked; null if something was. */
   readonly problem: string | null;
 }
 
-export function mergeResults({
-  model,
-  results,
-  stepsMax = STEPS_MAX,
-  problem,
-}: Found): Verdict<LinearizabilityDetails> {
+export function mergeResults({ model, results, stepsMax, problem }: Found): Verdict<LinearizabilityDetails> {
   const invalid = results.filter(({ answer }) => answer === "invalid");
   const unknown = results.filter(({ answer }) => answer === "unknown");
   const counterexamples = invalid

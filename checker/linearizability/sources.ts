@@ -13,9 +13,8 @@ export class Sources {
   readonly #history: RegisterHistory;
   /** For each value, the positions of the operations that write it, in order of invocation. */
   readonly #setters: number[][] = [];
-  /** Completions of writes and cas, ascending, and the latest invocation among those up to each. */
+  /** Completions of writes and cas, ascending, and the one that began last among those up to each. */
   readonly #ends: number[] = [];
-  readonly #latest: number[] = [];
   readonly #latestAt: number[] = [];
   readonly #required = new Map<number, readonly number[]>();
 
@@ -34,7 +33,6 @@ export class Sources {
     for (const i of changes) {
       if (start[i]! > latest) [latest, latestAt] = [start[i]!, i];
       this.#ends.push(end[i]!);
-      this.#latest.push(latest);
       this.#latestAt.push(latestAt);
     }
   }
@@ -61,8 +59,7 @@ export class Sources {
   /** Writes that `position` may have read from: they began before it ended, and were not provably overwritten. */
   candidates(position: number): readonly number[] {
     const { start, end } = this.#history;
-    const count = countBelow(this.#ends, start[position]!);
-    const overwrittenBefore = count === 0 ? Number.NEGATIVE_INFINITY : this.#latest[count - 1]!;
+    const overwrittenBefore = start[this.lastBefore(position)] ?? Number.NEGATIVE_INFINITY;
     const found: number[] = [];
     for (const i of this.settersOf(position)) {
       if (start[i]! > end[position]!) break;

@@ -6,6 +6,7 @@ import { copyOperation } from "../history/operation.js";
 import { INCONSISTENT, type Model } from "./model.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
 import { isArray } from "../base/json.js";
+import { membersOf } from "./set.js";
 
 export const listModel: Model<readonly Json[]> = {
   name: "list",
@@ -27,5 +28,3 @@ export const listModel: Model<readonly Json[]> = {
       ? `read at ${op.invoked} returned ${canonical(op.result)}, expected a list`
       : null,
 };
-
-const membersOf = (value: Json): readonly Json[] => (isArray(value) ? value : []);

@@ -57,7 +57,7 @@ export const setModel: Model<State> = {
   },
 };
 
-const membersOf = (value: Json): readonly Json[] => (isArray(value) ? value : []);
+export const membersOf = (value: Json): readonly Json[] => (isArray(value) ? value : []);
 
 function sameElements(state: State, result: Json): boolean {
   if (!isArray(result) || result.length !== state.length) return false;
