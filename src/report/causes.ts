@@ -1,5 +1,6 @@
 /** What the history records around a violation: what became of a write that a read missed, and which faults were involved. */
 
+import { isReadStep } from "../../checker/model/signatures.js";
 import { isArray, isObject } from "../../checker/base/json.js";
 import { countWhile } from "../../checker/base/lists.js";
 import { formatCount } from "../../checker/base/text.js";
@@ -93,7 +94,7 @@ export function findLoss(missed: MissedWrite, { history, faults, lostWrites }: R
 }
 
 const isUpdate = ({ f, value }: Operation): boolean =>
-  f === "txn" ? (parseMicroOps(value) ?? []).some(([step]) => step !== "r") : f === "write" || f === "cas";
+  f === "txn" ? (parseMicroOps(value) ?? []).some(([step]) => !isReadStep(step)) : f === "write" || f === "cas";
 
 interface KeyAccess {
   readonly returned: readonly Json[];

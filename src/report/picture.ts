@@ -7,7 +7,8 @@ import type { Json } from "../../checker/history/event.js";
 import type { ShownTransaction } from "../../checker/isolation/details.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
-import { formatDuration, formatJson, formatKey, formatOperation, truncate } from "./chart/format.js";
+import { formatDuration, formatJson, formatKey, formatOperation, formatPredicate, truncate } from "./chart/format.js";
+import { isPredicateStep, isReadStep } from "../../checker/model/signatures.js";
 import { formatCount } from "../../checker/base/text.js";
 import type { FaultOnPage, Payload } from "./payload.js";
 import { sentenceText } from "./sentence.js";
@@ -289,7 +290,7 @@ const drawTransactions = (
         const [f, key, value] = txn.value[position]!;
         const place = { x: x + 4 + j * cell, y: y + 5 };
         cells.set(`${txn.name} ${position}`, { x: place.x + cell / 2, y: y + 21 });
-        const kind = involved.includes(position) ? (f === "r" ? "bad" : "write") : "failed";
+        const kind = involved.includes(position) ? (isReadStep(f) ? "bad" : "write") : "failed";
         const words = formatMicroOperation(f, key, value, Math.floor((cell - 12) / CHARACTER));
         return bar({
           ...place,
@@ -344,6 +345,7 @@ const drawTransactions = (
 
 const EDGE_WORDS: { readonly [kind: string]: string } = {
   rw: "misses %",
+  rwp: "misses the row",
   wr: "is read by",
   ww: "is overwritten by",
   realtime: "ends before",
@@ -362,6 +364,13 @@ const chooseCells = ({ value }: ShownTransaction, involved: ReadonlySet<number>,
 
 const formatMicroOperation = (f: string, key: Json, value: Json, room: number): string => {
   const name = formatKey(key);
+  if (f === "w" && value === null) return `delete ${name}`;
+  if (isPredicateStep(f)) {
+    const rows = Object.keys(value ?? {}).length;
+    const found = rows === 0 ? "none" : formatCount(rows, "row");
+    const long = `${f} ${formatPredicate(f, key)} → ${found}`;
+    return long.length <= room ? long : `${f} → ${found}`;
+  }
   if (f !== "r") {
     const long =
       f === "append"

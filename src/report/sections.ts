@@ -3,7 +3,17 @@
  * same functions when the reader chooses another one.
  */
 
-import { capitalize, formatDuration, formatKey, formatList, formatNumber, formatTime } from "./chart/format.js";
+import type { Json } from "../../checker/base/json.js";
+import { isPredicateStep } from "../../checker/model/signatures.js";
+import {
+  capitalize,
+  formatDuration,
+  formatKey,
+  formatList,
+  formatNumber,
+  formatPredicate,
+  formatTime,
+} from "./chart/format.js";
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
 import { renderVerdictIcon } from "./chart/verdict-icon.js";
 import type { Check, Payload } from "./payload.js";
@@ -128,11 +138,7 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
     for (const { name, process, invoked, completed, invokedTime, completedTime, type, value } of picture.transactions) {
       const work = value
         .slice(0, 4)
-        .map(([f, key, argument]) =>
-          f === "r"
-            ? `reads ${formatKey(key)}`
-            : `writes ${JSON.stringify(argument)?.slice(0, 20)} to ${formatKey(key)}`,
-        )
+        .map(describeMicroOp)
         .concat(value.length > 4 ? [`${value.length - 4} more`] : []);
       if (invokedTime !== null)
         steps.push({
@@ -173,6 +179,13 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
       ({ time, event, sentence }) =>
         html`<li><time>${hasTimes ? formatTime(time) : `#${event}`}</time><span>${renderSentence(sentence)}</span></li>`,
     )}</ol>`;
+};
+
+const describeMicroOp = ([f, key, argument]: readonly [string, Json, Json]): string => {
+  if (isPredicateStep(f)) return `${f === "scan" ? "scans" : "selects"} ${formatPredicate(f, key)}`;
+  if (f === "r") return `reads ${formatKey(key)}`;
+  if (f === "w" && argument === null) return `deletes ${formatKey(key)}`;
+  return `writes ${JSON.stringify(argument)?.slice(0, 20)} to ${formatKey(key)}`;
 };
 
 const describeStep = ({

@@ -259,6 +259,15 @@ test("the steps of a history without times are in the order of its events", asyn
   ]);
 });
 
+test("a predicate write skew is drawn with its scans as reads", async () => {
+  const [one, other] = ["a", "b"].map((key, client) => alone(client, ["scan", ["a", "c"], {}], ["w", key, 1]));
+  const input = checkTransactions("serializable", one![0], other![0], other![1], one![1]);
+  expect(describe(input)[0]?.[0]).toBe("predicate write skew");
+  const { markup } = (await renderReportParts(input)).body;
+  for (const text of ["scan a..c → none", "misses the row", "scans a..c and writes 1 to a."])
+    expect(markup).toContain(text);
+});
+
 test("transactions that ran one after the other are not said to overlap", () => {
   const events = [...alone(1, ["r", "x", null], ["w", "y", 1]), ...alone(2, ["r", "y", null], ["w", "x", 1])];
   expect(describeTransactions("serializable", ...events)?.[1]).toBe(

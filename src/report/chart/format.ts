@@ -114,3 +114,9 @@ export const splitError = (error: string): readonly [name: string, words: string
   const [, name = error, words = ""] = /^([\w.-]{1,40})[:\s]\s*(.*)$/s.exec(error) ?? [];
   return [name, words];
 };
+
+/** The argument of a read by predicate: `a..c` for a scan, which excludes c. */
+export const formatPredicate = (f: string, argument: Json): string =>
+  f === "scan" && Array.isArray(argument)
+    ? argument.map((bound: Json) => (bound === null ? "" : formatKey(bound))).join("..")
+    : formatKey(argument);
