@@ -7,7 +7,7 @@ import { repeatUntil, freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
 
 const TRANSACTIONAL = [...WORKLOADS.values()]
   .map((preset) => preset())
-  .flatMap(({ mapping, check }) => (mapping && check ? check.name : []));
+  .flatMap(({ name, mapping, check }) => (mapping && check ? { workload: name, check } : []));
 
 type RunResult = readonly [exitCode: number | undefined, because: string, witness: readonly number[]];
 
@@ -35,10 +35,10 @@ const firstInvalid = (...flags: readonly string[]): Promise<RunResult> =>
     4,
   );
 
-for (const workload of TRANSACTIONAL) {
+for (const { workload, check } of TRANSACTIONAL) {
   test(`${workload} is invalid with read-committed, with a witness, and valid with serializable`, async () => {
     const flags = ["--workload", workload, "--time-limit", "1.5"];
-    const checker = checkerForWorkload(workload) ?? "";
+    const checker = checkerForWorkload(check.name) ?? "";
     // By default, a run claims only the guarantees of the selected isolation level.
     const claim = checker === "isolation" ? ["--expect", "strict-serializable"] : ["--expect", checker];
     const weak = ["--isolation", "read-committed", ...claim];
@@ -78,6 +78,6 @@ test("workloads that check reads are invalid if lagging followers serve them", a
 test("bank and set are valid with lagging followers, because transactions are replicated atomically", async () => {
   expect(await runLagging(["bank", "set"])).toEqual([
     ["bank", 0, expect.stringContaining("found 100 in total")],
-    ["set", 0, expect.stringContaining("acknowledged elements in the final read")],
+    ["set", 0, expect.stringContaining("stable over 1 read")],
   ]);
 });

@@ -292,7 +292,7 @@ describe("scans", () => {
     };
     const inserts = race();
     leader.txn(w("b", 0), w("c", 0));
-    expect([inserts, race()].map((oks) => oks.toSorted().reverse())).toEqual(expected);
+    expect([inserts, race()].map((oks) => oks.toSorted((a, b) => Number(b) - Number(a)))).toEqual(expected);
   });
 
   test("a single write aborts a serializable transaction that has scanned its key", () => {
