@@ -8,7 +8,7 @@ import type { Verdict } from "../verdict.js";
 import { collectWitness, formatSample, SAMPLES_MAX } from "./evidence.js";
 import { checkSetFull, type SetFullDetails } from "./set-full.js";
 import { formatCount } from "../base/text.js";
-import { isArray } from "../base/json.js";
+import { membersOf } from "../model/set.js";
 
 export interface EventualSetDetails extends SetFullDetails {
   /** Node -> number of elements that its final read misses. */
@@ -31,7 +31,7 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
   const known = collectKnownElements(adds, reads);
   const finalReads = findFinalReads(history, adds, reads);
   // An element that some node still has is not lost, whichever node was read last.
-  const kept = new Set(finalReads.flatMap((read) => elementsOf(read).map(canonical)));
+  const kept = new Set(finalReads.flatMap((read) => membersOf(read.result).map(canonical)));
   const gone = [...known].filter(([name]) => !kept.has(name)).map(([, value]) => value);
   const incomplete = finalReads
     .map((op) => ({ op, missing: findMissing(op, known) }))
@@ -73,17 +73,15 @@ export const findFinalReads = (
   return [...new Map(reads.filter(({ invoked }) => invoked > lastAdd).map((op) => [op.process, op])).values()];
 };
 
-const elementsOf = ({ result }: Operation): readonly Json[] => (result !== null && isArray(result) ? result : []);
-
 /** Elements that were acknowledged or read, by their canonical form. */
 const collectKnownElements = (adds: readonly Operation[], reads: readonly Operation[]): ReadonlyMap<string, Json> => {
   const elements = new Set(adds.filter(({ type }) => type === "ok").map(({ value }) => value));
-  for (const read of reads) for (const value of elementsOf(read)) elements.add(value);
+  for (const read of reads) for (const value of membersOf(read.result)) elements.add(value);
   return new Map([...elements].map((value) => [canonical(value), value]));
 };
 
 const findMissing = (read: Operation, known: ReadonlyMap<string, Json>): readonly Json[] => {
-  const seen = new Set(elementsOf(read).map(canonical));
+  const seen = new Set(membersOf(read.result).map(canonical));
   return [...known].filter(([name]) => !seen.has(name)).map(([, value]) => value);
 };
 
