@@ -17,6 +17,7 @@ import { checkPerformance } from "./run/performance.js";
 import { checkProtocol } from "./run/protocol.js";
 import { checkStaleness } from "./staleness/staleness.js";
 import { checkVacuity } from "./run/vacuity.js";
+import { addShapes, checkIntact } from "./shapes.js";
 import { suspectClient } from "./suspect-client.js";
 import { SEVERITY, type Validity, type Verdict, worstValidity } from "./verdict.js";
 import { checkWorkload, checkerForWorkload, type CheckableWorkload, WORKLOAD_CHECKERS } from "./workload/workload.js";
@@ -139,6 +140,7 @@ const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
 const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
   // The protocol of Maelstrom has no request for the state of a replica.
   converges: (history, { claims }) => (claims.includes("protocol") ? null : checkConvergence(history)),
+  intact: checkIntact,
   survived: (history) => {
     const record = readRunRecord(history);
     return record === null ? null : checkSurvival(history, record);
@@ -181,7 +183,7 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
   };
   // Of a history without operations everything holds, which says nothing.
   const allowVacuous = options.allowVacuous === true && columnsOf(history).count > 0;
-  const evidence = ["survived", "completed"].filter((name) => of(name) !== null);
+  const evidence = ["intact", "survived", "completed"].filter((name) => of(name) !== null);
   // A checker of the user replaces a built-in one of the same name.
   const replaced = (options.checkers ?? []).map(({ name }) => name).filter((checker) => !isEvidence({ checker }));
   const isAdded = options.convergesIfReadable !== false && readRunRecord(history)?.wait?.addsClaim === true;
@@ -202,9 +204,11 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
   }
   for (const [i, verdict] of verdicts.entries()) {
     if (verdict.status !== "invalid" || !claims.includes(verdict.checker)) continue;
-    if (options.trustClient === true || isEvidence(verdict)) continue;
+    if (isEvidence(verdict) || verdict.checker === "intact") continue;
+    verdicts[i] = addShapes(history, verdict);
+    if (options.trustClient === true) continue;
     const suspicion = suspectClient(history, verdict, (other) => isValid(other, verdict.checker, options));
-    if (suspicion !== null) verdicts[i] = { ...verdict, suspicion };
+    if (suspicion !== null) verdicts[i] = { ...verdicts[i], suspicion };
   }
   const destroyed = findDestruction(history, options);
   const excused = verdicts.filter(
@@ -337,6 +341,7 @@ const joinSentences = (texts: readonly string[]): string =>
 /** Short descriptions of verdicts. Checkers without an entry are described by their names. */
 const SUMMARIES: { readonly [checker: string]: { readonly invalid: string; readonly unknown: string } } = {
   linearizable: { invalid: "not linearizable", unknown: "unknown whether linearizable" },
+  intact: { invalid: "not intact", unknown: "unknown whether data is intact" },
   fresh: { invalid: "stale reads", unknown: "unknown whether reads are fresh" },
   converges: { invalid: "replicas diverged or lost writes", unknown: "unknown whether the replicas converge" },
 };

@@ -33,6 +33,18 @@ export type RunPlan = {
   /** Whether kvtest would notice that a node exits. */
   readonly seesExits: boolean;
   readonly load?: Load;
+} & DataCoverage;
+
+/** A kind of data, such as "deletes" or the name of a shape, and what was found out about it. */
+export type Finding = { readonly what: string; readonly why: string };
+
+/** Which data an external database gets. */
+export type DataCoverage = {
+  /** The names of the shapes in use; see `../shapes.ts`. */
+  readonly shapes?: readonly string[];
+  readonly untested?: readonly Finding[];
+  /** The shapes that the database accepted before the run, and did not return as they were. */
+  readonly changed?: readonly Finding[];
 };
 
 /** What the clients are asked to do in the main phase. */
@@ -107,6 +119,9 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     ...(isObject(operations) && { operations }),
     seesExits: plan["seesExits"] === true,
     load: parseLoad(plan["load"]),
+    shapes: textsOf(plan["shapes"]),
+    untested: parseFindings(plan["untested"]),
+    changed: parseFindings(plan["changed"]),
     exits: run.filter(({ f }) => f === "exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
     finalFrom: last("final")?.index ?? null,
     hasFinalReads: last("final-reads") !== undefined,
@@ -125,6 +140,11 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     end: interrupted === true ? "interrupted" : interrupted === false && last("start") ? "complete" : "missing",
   };
 });
+
+const parseFindings = (value: Json = null): readonly Finding[] =>
+  (isArray(value) ? value.map(fieldsOf) : []).flatMap(({ what, why }) =>
+    typeof what === "string" && typeof why === "string" ? { what, why } : [],
+  );
 
 function parseLoad(value: Json | undefined): Load | undefined {
   const { clients, timeLimitMs, rate, datacenters } = fieldsOf(value);

@@ -124,6 +124,8 @@ function classifyResult({ type, f, names, completed, errors }: OperationColumns,
   if (type[row] === OK) return SERVED;
   if (completed[row] === NEVER) return ms >= OUTAGE_MIN_MS ? TIMED_OUT : UNMEASURED;
   const error = errors.get(row) ?? "";
+  // A delete that found nothing was answered, although its effect is unknown.
+  if (type[row] === INFO && errorName(error) === "mismatch") return REJECTED;
   if (type[row] === FAIL) {
     // Other tools give no reason when a compare-and-set fails or a lock is taken.
     const name = names[f[row]!]!;

@@ -4,7 +4,7 @@ import { randomInt } from "node:crypto";
 import { invalidValue, formatList } from "../../checker/base/text.js";
 import { CLAIM_NAMES } from "../../checker/judge.js";
 import type { RunnableTest, ConfiguredDatabase, Placement, DatabaseSupport } from "../core/database.js";
-import type { ParseResult, TestSpec, ScheduledTest } from "../core/test-spec.js";
+import { isRegister, type ParseResult, type TestSpec, type ScheduledTest } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { readOptions, readSettings, type Given, parseValue, choice } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
@@ -76,6 +76,8 @@ export interface PlanContext {
   readonly freshSeed: number;
 }
 
+const DELETE_RATE = 0.15;
+
 export function planOnCluster(
   loaded: LoadedTest,
   { database, placement, freshSeed }: PlanContext,
@@ -92,7 +94,7 @@ export function planOnCluster(
     timeLimit: timeLimitMs,
     ...load
   } = readOptions({ seed: CLUSTER_OPTIONS.seed, ...LOAD_OPTIONS }, options, problems);
-  const workload = chooseWorkload(loaded, database, load.workload ?? "register", problems);
+  const chosen = chooseWorkload(loaded, database, load.workload ?? "register", problems);
   const cluster = {
     seed,
     nodes,
@@ -107,8 +109,15 @@ export function planOnCluster(
   if (schedule?.ok === false) problems.push(...schedule.problems);
   const faults = schedule?.ok === true ? schedule.value : [];
   const nemesis = drawn.script === undefined ? drawn : { ...drawn, faults: listFaultNames(faults) };
-  if (workload === null) return { ok: false, problems };
-  const { check, ...claimed } = chooseClaims({ database, workload, faults: nemesis.faults }, load.expect, problems);
+  if (chosen === null) return { ok: false, problems };
+  const subject = { database, workload: chosen, faults: nemesis.faults };
+  const { check, ...claimed } = chooseClaims(subject, load.expect, problems);
+  // After a delete, a read of nothing does not identify its write, which the checkers of weaker models need.
+  const canDelete = support.operations.includes("delete") && !claimed.claims.includes("consistency");
+  const workload =
+    canDelete && loaded.workload === undefined && isRegister(chosen)
+      ? WORKLOADS.get(chosen.name)!.create({ deleteRate: DELETE_RATE, ...chosen.options })
+      : chosen;
   // It would take the place of kvtest's checker, and the claim would pass unchecked.
   const taken: readonly string[] = check === null ? claimed.claims : CLAIM_NAMES;
   for (const checker of loaded.checkers.filter((one) => taken.includes(one.name)))

@@ -1,7 +1,7 @@
 /** What kvtest needs from a database. The reference store, definitions and Maelstrom nodes all implement this. */
 
 import type { Checker, ClaimName } from "../../checker/judge.js";
-import type { NodeExit } from "../../checker/run/run-record.js";
+import type { DataCoverage, NodeExit } from "../../checker/run/run-record.js";
 import type { CustomFault, Fault, FaultSupport, UndoJournal } from "../../nemesis/index.js";
 import type { Given } from "../option.js";
 import type { TxnMapping } from "../workload/txn.js";
@@ -177,6 +177,8 @@ export interface StartedDatabase {
   readonly clients: ClusterClients;
   /** Nodes that have exited since they were ready. They belong into the history. */
   readonly exits?: readonly NodeExit[];
+  /** It belongs into the history too. Absent: the database gets the keys and values of the history. */
+  readonly data?: DataCoverage;
 }
 
 /** How clients use a cluster. */

@@ -17,6 +17,7 @@ import {
   type LogEntry,
   type OperationOptions,
 } from "./database-client.js";
+import { Encoding } from "./encoding.js";
 import { runForeignCode } from "./foreign-code.js";
 import type { Invocation } from "../workload/generator.js";
 import type { LockRequest } from "../workload/lock.js";
@@ -35,8 +36,10 @@ export interface AdapterClientOptions {
   readonly mapping?: TxnMapping | null;
   /** The operations of a custom workload. */
   readonly operations?: OperationKinds;
-  /** Put before every key, so that runs on the same database do not see each other's data. Default: nothing. */
-  readonly keyPrefix?: string;
+  /** Default: keys and values are sent as they are. */
+  readonly encoding?: Encoding;
+  /** Whether the test claims that every node knows the latest write. Default: no. */
+  readonly isFresh?: boolean;
   /** Called for an exception that the client library threw in a callback of its own. The client is then replaced. */
   readonly onUncaught: (message: string) => void;
   /** Called after each HTTP request. `operation`: the index of its invocation in the history, if it has one. */
@@ -51,6 +54,7 @@ const REFUSED_DELAY_MS = 200;
 const REFUSALS: ReadonlySet<ErrorName> = new Set(["not-leader", "unreachable", "reset", "crash"]);
 const ERROR_LENGTH_MAX = 2_000;
 const CONNECT_TIMEOUT_MS = 10_000;
+const PLAIN = new Encoding();
 
 interface OpenedClient {
   readonly client: DatabaseClient;
@@ -87,7 +91,7 @@ export class AdapterClient implements Client {
   }
 
   async invoke(op: Invocation, operation?: number): Promise<Completion> {
-    const { home, timeoutMs, mapping = null, operations, keyPrefix = "", onExchange } = this.#options;
+    const { home, timeoutMs, mapping = null, operations, encoding = PLAIN, onExchange } = this.#options;
     const steps = mapping === null || op.f === "dump" ? null : mapping.steps(op.f, op.value);
     const abort = new AbortController();
     const options = { signal: abort.signal, ...(onExchange && { onExchange: onExchange.bind(null, operation) }) };
@@ -103,8 +107,8 @@ export class AdapterClient implements Client {
       });
       const done = runForeignCode(onError, () =>
         steps === null
-          ? (operations === undefined ? performBuiltIn : perform)(client, op, keyPrefix, options)
-          : transact(client, steps, keyPrefix, abort.signal).then(
+          ? (operations === undefined ? performBuiltIn : perform)(client, op, encoding, options)
+          : transact(client, steps, encoding.prefix, abort.signal).then(
               (results) => mapping?.result(op.f, op.value, results) ?? null,
             ),
       );
@@ -115,6 +119,11 @@ export class AdapterClient implements Client {
       return { type: "ok", value, node: home };
     } catch (error) {
       const name = toErrorName(error);
+      // A delete found nothing. A stale node may have ignored it, or may pass it on to nodes that have the key.
+      if (name === "mismatch" && steps === null && op.f === "write" && op.value === null)
+        return this.#options.isFresh === true
+          ? { type: "ok", value: null, node: home }
+          : { type: "info", value: null, node: home, error: describeError(error) };
       // A late reply on this client could be taken for the reply to the next operation.
       if (!(error instanceof DefiniteError)) this.close();
       if (REFUSALS.has(name)) await sleep(REFUSED_DELAY_MS, this.#time);
@@ -216,10 +225,10 @@ export function requireJson(value: Json | undefined): Json {
 async function performBuiltIn(
   client: DatabaseClient,
   op: Invocation,
-  keyPrefix: string,
+  encoding: Encoding,
   options: OperationOptions,
 ): Promise<Json> {
-  const name = keyPrefix + (op.key ?? "");
+  const name = encoding.prefix + (op.key ?? "");
   // The workloads have generated the values.
   switch (op.f) {
     case "acquire": {
@@ -248,7 +257,7 @@ async function performBuiltIn(
       }
     }
     default:
-      return perform(client, op, keyPrefix, options);
+      return perform(client, op, encoding, options);
   }
 }
 
@@ -261,33 +270,39 @@ function requireEntries(entries: readonly LogEntry[]): readonly LogEntry[] {
 async function perform(
   client: DatabaseClient,
   op: Invocation,
-  keyPrefix: string,
+  encoding: Encoding,
   options: OperationOptions,
 ): Promise<Json> {
-  const key = keyPrefix + (op.key ?? "");
+  const key = encoding.encodeKey(op.key ?? "");
+  const encode = (value: Json): Json => encoding.encodeValue(op.key ?? "", value);
   switch (op.f) {
     case "read":
       if (client.read === undefined) throw new DefiniteError("unsupported", "the database client has no read");
-      return requireJson(await client.read(key, options));
+      return encoding.decodeValue(op.key ?? "", requireJson(await client.read(key, options)));
     case "write":
       if (client.write === undefined) throw new DefiniteError("unsupported", "the database client has no write");
-      await client.write(key, op.value, options);
+      if (op.value === null && client.delete !== undefined) await client.delete(key, options);
+      else await client.write(key, encode(op.value), options);
+      return op.value;
+    case "delete":
+      if (client.delete === undefined) throw new DefiniteError("unsupported", "the database client has no delete");
+      await client.delete(key, options);
       return op.value;
     case "cas": {
       if (!isPair(op.value)) throw new DefiniteError("bad-request", "invalid value for cas (expected [from, to])");
       if (client.cas === undefined) throw new DefiniteError("unsupported", "the database has no compare-and-set");
       const [from, to] = op.value;
-      await client.cas(key, from, to, options);
+      await client.cas(key, encode(from), encode(to), options);
       return op.value;
     }
     case "dump": {
       if (client.dump === undefined) throw new DefiniteError("unsupported", "the database client has no dump");
-      const state = await client.dump({ ...options, prefix: keyPrefix });
+      const state = await client.dump({ ...options, prefix: encoding.prefix });
       // The format allows several concurrent values per key; an external database has one.
       return Object.fromEntries(
         Object.entries(state)
-          .filter(([name]) => name.startsWith(keyPrefix))
-          .map(([name, value]) => [name.slice(keyPrefix.length), [value]]),
+          .filter(([name]) => name.startsWith(encoding.prefix))
+          .map(([name, value]) => [encoding.decodeKey(name), [encoding.decodeValue(encoding.decodeKey(name), value)]]),
       );
     }
     default: {

@@ -1,5 +1,7 @@
 /** The `Database` of a definition: one that kvtest knows, or a user's. kvtest starts it, or attaches to a running cluster. */
 
+import type { DataCoverage, Finding } from "../../checker/run/run-record.js";
+import { SHAPE_NAMES, type ShapeName } from "../../checker/shapes.js";
 import { describePlacement } from "../cluster/cluster.js";
 import { findPreloadConflict } from "../cluster/fault-support.js";
 import { listMissing } from "../cluster/packages.js";
@@ -12,11 +14,13 @@ import type {
   ConfiguredDatabase,
 } from "../core/database.js";
 import { guaranteeAll, type Guarantees } from "../core/guarantees.js";
+import { isRegister, type TestSpec } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { createDatabaseClient, type DatabaseDefinition, listOperations } from "./definition.js";
 import { readVersion, ProgramError } from "../cluster/installed-program.js";
 import { AdapterClient } from "./adapter-client.js";
 import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
+import { Encoding } from "./encoding.js";
 import { checkDefinition, findEndpoint, type ReachableCluster } from "./http/check-definition.js";
 import { type ChosenPrograms, choosePrograms, exportChoices, listProgramFiles } from "./choose-programs.js";
 import { startExternalCluster } from "./start-cluster.js";
@@ -135,14 +139,50 @@ export async function connectClients(
 ): Promise<StartedDatabase> {
   const { definition, cwd } = chosen;
   const { time } = cluster;
-  const { writers, unreadable, exits } = await checkDefinition(cluster, chosen, context);
-  const direct = { ...describeClients(context, cluster, { definition, cwd }), unreadable };
   const { test, keyPrefix } = context;
+  // Workloads of users choose their own data.
+  const hasShapes = test.workload.isBuiltIn && isRegister(test.workload);
+  const wanted = hasShapes ? listWantedShapes(definition) : [];
+  const { writers, unreadable, exits, data: tried } = await checkDefinition(cluster, chosen, context, wanted);
+  const data = hasShapes ? describeData(definition, test, tried) : {};
+  const encoding = new Encoding(keyPrefix, data.shapes);
+  const direct = { ...describeClients(context, cluster, { definition, cwd, encoding }), unreadable };
   const clients = routeClients(direct, { definition, test, writers, time });
-  if (test.workload.check?.name !== "watch") return { cluster, exits, clients };
+  if (test.workload.check?.name !== "watch") return { cluster, exits, data, clients };
   const open = (node: string) => createDatabaseClient(definition, cluster.endpointOf(node), cwd);
   return { cluster, exits, clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs, time }) };
 }
+
+const hasPreflight = ({ http, preflight = true }: DatabaseDefinition): boolean => http !== undefined && preflight;
+
+function listWantedShapes(definition: DatabaseDefinition): readonly ShapeName[] {
+  const { shapes = hasPreflight(definition) ? SHAPE_NAMES : [] } = definition;
+  return SHAPE_NAMES.filter((name) => ("except" in shapes ? !shapes.except.includes(name) : shapes.includes(name)));
+}
+
+/** What a register workload sends, and what it leaves out. `tried`: what the preflight found. */
+function describeData(definition: DatabaseDefinition, test: TestSpec, tried: DataCoverage | null): DataCoverage {
+  const wanted = listWantedShapes(definition);
+  const { untested: refused = [], changed } = tried ?? {
+    untested: hasPreflight(definition) ? wanted.map((what) => ({ what, why: "the preflight ended early" })) : [],
+  };
+  const { deleteRate, cas } = test.workload.options;
+  const operations = listOperations(definition);
+  const explain = (f: string, otherwise = "the workload leaves them out"): string =>
+    operations.includes(f) ? otherwise : "the definition has no request for them";
+  const isWeak = deleteRate === undefined;
+  const excluded =
+    wanted.length === 0 ? ["keys and values of other shapes"] : SHAPE_NAMES.filter((one) => !wanted.includes(one));
+  const untested: readonly Finding[] = [
+    ...(deleteRate ? [] : [{ what: "deletes", why: explain("delete", isWeak ? UNDECIDED_WITH_DELETES : undefined) }]),
+    ...(cas === false ? [{ what: "compare-and-set operations", why: explain("cas") }] : []),
+    ...excluded.map((what) => ({ what, why: "they are not among the shapes of the definition" })),
+    ...refused,
+  ];
+  return { shapes: wanted.filter((name) => !refused.some(({ what }) => what === name)), untested, changed };
+}
+
+const UNDECIDED_WITH_DELETES = "with them, models weaker than linearizable could not be decided";
 
 const listOffered = ({ campaign: { nodes, set = {} } = {}, attach }: DatabaseDefinition): Choices =>
   attach !== undefined
@@ -162,9 +202,9 @@ function listPromises({ definition: { name, promises = {} }, isBuiltIn }: Chosen
 }
 
 function describeClients(
-  { test, keyPrefix, observer, onExchange }: StartContext,
+  { test, observer, onExchange }: StartContext,
   cluster: ReachableCluster,
-  { definition, cwd }: { readonly definition: DatabaseDefinition; readonly cwd: string },
+  { definition, cwd, encoding }: Pick<ChosenDatabase, "definition" | "cwd"> & { readonly encoding: Encoding },
 ): ClusterClients {
   const { clientNodes = test.nodes } = definition;
   const reported = new Set<string>();
@@ -182,7 +222,8 @@ function describeClients(
         time: cluster.time,
         mapping,
         operations: test.workload.operations,
-        keyPrefix,
+        encoding,
+        isFresh: test.claims.includes("linearizable"),
         onExchange,
         onUncaught: (message) => {
           const error = `${home} ${message}`;

@@ -29,6 +29,11 @@ export interface DatabaseClient {
   /** Resolves with null when the key does not exist. */
   read?(key: string, options: OperationOptions): Promise<Json>;
   write?(key: string, value: Json, options: OperationOptions): Promise<void>;
+  /**
+   * Removes the key. The history has a write of null. Throw DefiniteError("mismatch") if the node did not have the key, and may
+   * have done nothing. Without this method the test has no deletes.
+   */
+  delete?(key: string, options: OperationOptions): Promise<void>;
   /** Throws DefiniteError("mismatch") when the current value is not `from`. Without this method the test sends writes instead. */
   cas?(key: string, from: Json, to: Json, options: OperationOptions): Promise<void>;
   /**

@@ -1,6 +1,7 @@
 /** Validates definitions of databases that come from a file. The signatures of functions are checked by the compiler only. */
 
 import * as z from "zod";
+import { SHAPE_NAMES } from "../../checker/shapes.js";
 import { FAULT_KINDS } from "../../nemesis/fault.js";
 import { NODE_NAME } from "../../nemesis/system.js";
 import { NODE_ACTIONS } from "../cluster/launch.js";
@@ -197,6 +198,7 @@ const databaseDefinition = z
       .strictObject({
         read: request,
         write: request,
+        delete: request.exactOptional(),
         cas: request.exactOptional(),
         dump: request.exactOptional(),
         greet: z.string().startsWith("/").exactOptional(),
@@ -206,6 +208,12 @@ const databaseDefinition = z
     membership: z.strictObject({ list: code, remove: code, add: code }).exactOptional(),
     clientNodes: someNodes,
     writeNodes: someNodes,
+    shapes: z
+      .union(
+        [z.array(z.enum(SHAPE_NAMES)), z.strictObject({ except: z.array(z.enum(SHAPE_NAMES)) })],
+        `expected a list, or { except: [...] }, with some of ${SHAPE_NAMES.join(", ")}`,
+      )
+      .exactOptional(),
     preflight: z.boolean().exactOptional(),
     mayExit: z
       .strictObject({

@@ -3,6 +3,7 @@
  * Each part is a function or a template in plain data, so that a YAML file can describe a database too.
  */
 
+import type { ShapeName } from "../../checker/shapes.js";
 import type { ClusterDefinition, HardwareAccess, NodeAction } from "../cluster/launch.js";
 import type { Tolerance } from "../core/database.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
@@ -116,6 +117,11 @@ export interface DatabaseDefinition<F extends string = never> extends ClusterDef
    * `clientNodes` is, else as the preflight finds, or else each client's own node.
    */
   readonly writeNodes?: readonly string[] | "leader";
+  /**
+   * The shapes of keys and values that register workloads send, such as ["large values"] or { except: ["very long keys"] }.
+   * Default: all that the store accepts in the preflight; none for a `client`, or without a preflight.
+   */
+  readonly shapes?: readonly ShapeName[] | { readonly except: readonly ShapeName[] };
   /** false: the requests of `http` are not tried out before a run. */
   readonly preflight?: boolean;
   /**

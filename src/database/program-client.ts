@@ -32,6 +32,7 @@ import { ERRORS } from "../core/outcome.js";
 export const CLIENT_OPERATIONS = [
   "read",
   "write",
+  "delete",
   "cas",
   "transact",
   "dump",
@@ -70,6 +71,7 @@ export function createProgramClient(program: ClientProgram, at: Address): Databa
     },
     read: (key) => send({ f: "read", key }),
     write: async (key, value) => void (await send({ f: "write", key, value })),
+    delete: async (key) => void (await send({ f: "delete", key })),
     cas: async (key, from, to) => void (await send({ f: "cas", key, from, to })),
     // These results are validated by the caller.
     transact: async (steps) => (await send({ f: "transact", steps })) as readonly Json[],

@@ -220,6 +220,7 @@ const CHECK_NAMES: { readonly [checker: string]: string } = {
   consistency: "Consistency models",
   fresh: "Stale reads",
   converges: "Convergence",
+  intact: "Keys and values",
   "not-vacuous": "Faults took effect",
   survived: "Nodes survived",
   completed: "Tested to the end",

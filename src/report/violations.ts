@@ -10,6 +10,7 @@ import { formatCount } from "../../checker/base/text.js";
 import { canonical } from "../../checker/history/canonical.js";
 import type { Json } from "../../checker/history/event.js";
 import { endOf, type Operation } from "../../checker/history/operation.js";
+import { describeShape } from "../../checker/shapes.js";
 import type { ExplainedAnomaly, ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
 import type { Counterexample, ShownOperation } from "../../checker/linearizability/details.js";
 import { isRefused } from "../../checker/model/answer.js";
@@ -136,7 +137,9 @@ const effortOf = ({ violation, picture }: IllustratedViolation): number =>
   // The final state shows only the effect; operations show the cause.
   (picture.kind === "replicas" ? 8 : 0) -
   // A crash may be the cause of everything else.
-  (picture.kind === "log" ? 8 : 0);
+  (picture.kind === "log" ? 8 : 0) -
+  // So may changed data.
+  (violation.checker === "intact" ? 16 : 0);
 
 interface Context extends Recording {
   readonly input: ReportInput;
@@ -165,7 +168,9 @@ const describeVerdict = (verdict: Verdict<unknown>, context: Context): readonly 
     const doubt = suspicion === undefined ? [] : linkNames(suspicion.because, context, key);
     const [edge] = picture.kind === "transactions" ? picture.edges.filter((each) => each.key !== null) : [];
     const name = key ?? (edge === undefined ? null : formatKey(edge.key));
-    const alias = prefix === undefined || name === null ? [] : [`In the database, key ${name} is ${prefix}${name}.`];
+    const shape = describeShape(context.history, key);
+    const stored = shape === null ? `key ${name} is` : `key ${shape}, and its name ends with`;
+    const alias = prefix === undefined || name === null ? [] : [`In the database, ${stored} ${prefix}${name}.`];
     return { picture, violation: { ...violation, why: joinSentences(why, doubt, alias) } };
   });
 };
@@ -722,6 +727,7 @@ const describeValues = (replicas: readonly { readonly node: string; readonly val
 /* Everything else: the checker's own sentence, and the operations that it mentions */
 
 const PATTERNS: { readonly [checker: string]: string } = {
+  intact: "changed data",
   fresh: "stale read",
   consistency: "consistency model violated",
   echo: "wrong reply",

@@ -2,7 +2,7 @@
 
 import { uniformIndex } from "../../checker/base/random.js";
 import { errorMessage } from "../../checker/base/text.js";
-import type { Load, NodeExit } from "../../checker/run/run-record.js";
+import type { DataCoverage, Load, NodeExit } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
 import type { UndoJournal } from "../../nemesis/index.js";
 import { poll, sleepUntil } from "../../nemesis/timeout.js";
@@ -36,6 +36,7 @@ export interface RunContext extends RunnableTest {
   readonly clients: ClusterClients;
   /** Those before the run. */
   readonly exits?: readonly NodeExit[];
+  readonly data?: DataCoverage;
   readonly history: HistoryWriter;
   readonly signal: AbortSignal;
   /** When aborted, the main phase ends early and the other phases follow. */
@@ -61,7 +62,7 @@ export async function runPhases(context: RunContext): Promise<void> {
   };
   const tracker = new RunTracker(workload, plan);
   history.listen((event) => tracker.add(event));
-  history.record("start", plan);
+  history.record("start", { ...plan, ...context.data });
   const recordExit = (exit: NodeExit): void => {
     history.record("exit", exit);
     tracker.hasCrash ||= exit.allowed === null && exit.state === "running";

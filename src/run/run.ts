@@ -128,7 +128,7 @@ interface Recording extends StartedDatabase {
 
 /** Runs all phases and writes the history. Returns the messages that the links recorded. */
 async function record(
-  { dir, config, cluster, clients, exits, journal, activity }: Recording,
+  { dir, config, cluster, clients, exits, data, journal, activity }: Recording,
   runnable: RunnableTest,
   options: RunOptions,
 ): Promise<readonly RecordedMessage[]> {
@@ -149,7 +149,7 @@ async function record(
   const progress = setInterval(() => observer.progress(history.counts), PROGRESS_MS).unref();
   try {
     const control = { journal, signal, endMainPhase: endMainPhase.signal, observer };
-    const phases = runPhases({ ...runnable, cluster, clients, exits, history, ...control });
+    const phases = runPhases({ ...runnable, cluster, clients, exits, data, history, ...control });
     await (cluster.drive?.(phases) ?? phases);
   } finally {
     clearInterval(progress);

@@ -52,9 +52,13 @@ const SHARED_OPTIONS = {
     integer({ min: 1, max: 1e9 }),
     { drawn: [null, null, "4", "20", "100"] },
   ),
-  deleteRate: option("share of the writes that delete the key, 0 to 1 (default: 0)", decimal({ min: 0, max: 1 }), {
-    drawn: [null, null, null, "0.3"],
-  }),
+  deleteRate: option(
+    "share of the writes that delete the key, 0 to 1 (default: 0.15 if the client has a delete)",
+    decimal({ min: 0, max: 1 }),
+    {
+      drawn: [null, null, null, "0.3"],
+    },
+  ),
   cas: option("include compare-and-set (default: on, if the database promises that it is atomic)", ON_OFF),
   mix: option("shares of the operations of every client (default: half of the clients only read)", MIX, {
     drawn: [null, null, "read:1,write:1", "read:1,write:4"],

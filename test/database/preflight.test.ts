@@ -2,6 +2,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
+import type { DataCoverage } from "../../checker/run/run-record.js";
+import { SHAPE_NAMES } from "../../checker/shapes.js";
 import type { ReachableCluster } from "../../src/database/http/check-definition.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import { requireDatabase } from "../../src/config/load.js";
@@ -93,13 +95,14 @@ async function runStore(store: Store, flags: GivenOptions = {}) {
     {
       out: dir,
       allowVacuous: flags["allowVacuous"] === true,
-      command: "",
+      command: "kvtest run",
       signal: new AbortController().signal,
       observer: { ...SILENT_OBSERVER, warning: (text) => void warnings.push(text) },
     },
   );
   const history = readFileSync(join(result.dir, "history.jsonl"), "utf8");
-  return { status: result.verdict.status, warnings: warnings.join("\n"), history };
+  const { status, because } = result.verdict;
+  return { status, because, warnings: warnings.join("\n"), history, dir: result.dir };
 }
 
 async function expectRefusal(store: Store, says: RegExp | string): Promise<void> {
@@ -269,6 +272,174 @@ test("a store that acknowledges no write is unknown, and a typo in its definitio
   await expectRefusal({ http: { read: { ...read, value: "/val" } }, leader: lacksQuorum }, "use value: /value");
   const { status, warnings } = await runStore({ leader: lacksQuorum });
   expect([status, warnings]).toEqual(["unknown", expect.stringContaining("a write was stored but not acknowledged")]);
+});
+
+/** A store of texts in JSON, with deletes. `change`: what it does to a text. */
+const keepTexts =
+  (change = (text: string) => text, changeKey = (key: string) => key): Follower =>
+  (data, request) => {
+    const [, kind, name = ""] = request.path.split("/");
+    const key = changeKey(decodeURIComponent(name));
+    if (request.method === "DELETE") return [data.delete(key) ? 204 : 404];
+    if (request.method === "GET" && kind === "kv")
+      return data.has(key) ? [200, { value: data.get(key) }] : [400, { detail: "no such key" }];
+    const own: Data = new Map(data.has(key) ? [[name, data.get(key)!]] : []);
+    const reply = answer(kind === "all" ? data : own, request);
+    if (own.has(name) && own.get(name) !== data.get(key)) data.set(key, change(own.get(name)!));
+    return reply;
+  };
+
+const onBoth = (node: Follower, rest: Store = {}): Store => ({ leader: node, follower: node, ...rest });
+const DELETE = { delete: { path: "/kv/{key}" } };
+const MANY_KEYS = { rate: "1000", set: { "workload.ops-per-key": "6" } };
+
+function readCoverage(history: string): { readonly shapes: readonly string[]; readonly untested: object } {
+  const { shapes = [], untested = [] } = (JSON.parse(history.split("\n")[0]!) as { value: DataCoverage }).value;
+  return { shapes, untested: Object.fromEntries(untested.map(({ what, why }) => [what, why])) };
+}
+
+test("a correct store gets every shape and deletes, and its history has only small numbers", async () => {
+  const [store, seen] = [keepTexts(), [] as string[]];
+  const listens: Follower = (data, request) => {
+    if (!request.path.includes("probe")) seen.push(`${request.method} ${request.path} ${request.body}`);
+    return store(data, request);
+  };
+  const { status, history } = await runStore(onBoth(listens, { http: { cas, dump, ...DELETE } }), MANY_KEYS);
+  expect([status, readCoverage(history)]).toEqual(["valid", { shapes: SHAPE_NAMES, untested: {} }]);
+  for (const sent of [
+    /^DELETE/,
+    /"value":""/,
+    /"value":"null"/,
+    /\\n/,
+    /😀/,
+    /"old":"v\d+[a-g]{4900}/,
+    /\/\w+a{300}/,
+    /%2F/,
+  ])
+    expect(
+      seen.some((line) => sent.test(line)),
+      String(sent),
+    ).toBe(true);
+  expect(history).toMatch(/"ok","f":"write","key":"k\d+","value":null/);
+  expect(history).not.toMatch(/abcdefg|aaaa|😀/);
+});
+
+test.each<[string, Follower]>([
+  ["large values: 5001 characters", keepTexts((text) => text.slice(0, 4096))],
+  ["values with line breaks", keepTexts((text) => text.split("\n")[0]!)],
+  ["values with separators", keepTexts((text) => text.trim())],
+  ["Unicode values", keepTexts((text) => Buffer.from(text).toString("latin1"))],
+  ["integers beyond 32 bits", keepTexts((text) => (/^[1-9]\d*$/.test(text) ? String(Number(text) | 0) : text))],
+  ["long keys", keepTexts(undefined, (key) => key.slice(0, 64))],
+  ["keys with punctuation", keepTexts(undefined, (key) => key.split("?")[0]!)],
+  [
+    "empty text",
+    (data, request) =>
+      keepTexts()(request.method === "GET" ? new Map([...data].filter(([, text]) => text)) : data, request),
+  ],
+])("a store that accepts and changes %s is invalid, however short the run", async (shape, node) => {
+  const { status, because, dir } = await runStore(onBoth(node), { operations: "20" });
+  expect([status, because]).toEqual(["invalid", expect.stringContaining(shape)]);
+  const checked = await kvtestHere(["check", dir], dir);
+  expect([checked.exitCode, checked.stdout], checked.stderr).toEqual([
+    1,
+    expect.stringContaining("not intact: changed data"),
+  ]);
+});
+
+test("a value that only a follower changes is a violation, also of the weakest model", async () => {
+  const cuts: Follower = (data, request) =>
+    keepTexts()(new Map([...data].map(([key, text]) => [key, text.slice(0, 255)])), request);
+  const flags = { ...MANY_KEYS, workload: "unique-register", expect: "monotonic-reads" };
+  const { status, because } = await runStore({ leader: keepTexts(), follower: cuts }, flags);
+  expect([status, because]).toEqual([
+    "invalid",
+    expect.stringMatching(/long values: n2 returned k\d+ changed to 255 c/),
+  ]);
+});
+
+const refuses =
+  (pattern: RegExp): Follower =>
+  (data, request) =>
+    request.method === "PUT" && pattern.test(request.body) ? [400, "no"] : keepTexts()(data, request);
+
+/** The value is all that follows the key in the path, and is not decoded. */
+const inPath: Follower = (data, { method, path }) => {
+  const [, , key = "", value = ""] = path.split("/");
+  if (method === "PUT") data.set(key, value);
+  return data.has(key) ? [200, `${data.get(key)}\n`] : [404];
+};
+
+test.each<[string, Store, { readonly [what: string]: string }, string]>([
+  [
+    "refuses line breaks",
+    onBoth(refuses(/\\n/)),
+    { "values with line breaks": "the write failed: HTTP 400 no" },
+    "large values",
+  ],
+  [
+    "takes only integers",
+    onBoth(refuses(/:"(?!\d+")/)),
+    { "large values": "does not keep a plain string" },
+    "long keys",
+  ],
+  [
+    "converts everything to a number",
+    onBoth(keepTexts((text) => String(Number(text) || 0))),
+    { "Unicode values": '"v" was written, but n1 returned 0', false: "does not keep a plain boolean" },
+    "integers beyond 32 bits",
+  ],
+  [
+    "returns an empty text for a missing key",
+    onBoth((data, request) =>
+      request.method === "GET" ? [200, { value: data.get(request.path.slice(4)) ?? "" }] : answer(data, request),
+    ),
+    { "empty text": "the same for a key that does not exist" },
+    "null as text",
+  ],
+  [
+    "takes values in the path and returns plain text",
+    onBoth(inPath, { http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}/{value}" } } }),
+    { "empty text": "only a JSON body", "values with quotes": "may be due to the request" },
+    "large values",
+  ],
+  [
+    "has a definition that excludes its defect",
+    onBoth(
+      keepTexts((text) => text.trim()),
+      { more: { shapes: { except: ["values with separators"] } } },
+    ),
+    {
+      "values with separators": "not among the shapes",
+      deletes: "no request",
+      "compare-and-set operations": "no request",
+    },
+    "zero",
+  ],
+])("a store that %s is valid, and the history says what was not tested", async (_, store, untested, used) => {
+  const { status, because, history } = await runStore(store, MANY_KEYS);
+  expect(status, because).toBe("valid");
+  const reasons = Object.entries(untested).map(([what, why]) => [what, expect.stringContaining(why)]);
+  const coverage = readCoverage(history);
+  expect(coverage.untested).toMatchObject(Object.fromEntries(reasons));
+  expect(coverage.shapes.filter((name) => name === used || name in untested)).toEqual([used]);
+});
+
+test("a delete that is ignored is found, and one with a wrong path is a mistake of the definition", async () => {
+  const ignores: Follower = (data, request) => (request.method === "DELETE" ? [204] : keepTexts()(data, request));
+  expect((await runStore(onBoth(ignores, { http: DELETE }), MANY_KEYS)).status).toBe("invalid");
+  await expectRefusal({ http: { delete: { path: "/remove/{key}" } } }, "http.delete: the store refuses the delete");
+});
+
+test("deletes are left out where a weak model is expected, and one that found nothing is then no lost write", async () => {
+  const store = onBoth(keepTexts(), { http: DELETE });
+  const causal = await runStore(store, { workload: "unique-register", expect: "causal" });
+  expect([causal.status, readCoverage(causal.history).untested]).toMatchObject([
+    "valid",
+    { deletes: expect.stringContaining("weaker") },
+  ]);
+  const { status, history } = await runStore(store, { ...MANY_KEYS, expect: "converges" });
+  expect([status, history]).toEqual(["valid", expect.stringMatching(/"info","f":"write".*"mismatch: HTTP 404"/)]);
 });
 
 test("kvtest run, ci and doctor name the line in the suite", async () => {

@@ -1,6 +1,7 @@
 /** Runs the preflight on a cluster that has just started, and decides whether the run goes on. */
 
-import type { NodeExit } from "../../../checker/run/run-record.js";
+import type { DataCoverage, NodeExit } from "../../../checker/run/run-record.js";
+import type { ShapeName } from "../../../checker/shapes.js";
 import type { StartContext } from "../../core/database.js";
 import type { Endpoint } from "../../core/endpoint.js";
 import type { TestCluster } from "../../core/test-cluster.js";
@@ -30,7 +31,7 @@ const EXIT_LINES = 8;
 /** A node that exits after the requests have worked is the database's failure, and explains what follows. */
 export async function inspectCluster(
   cluster: ReachableCluster,
-  { definition, keyPrefix, signal }: Pick<PreflightOptions, "definition" | "keyPrefix" | "signal">,
+  { definition, keyPrefix, ...options }: Omit<PreflightOptions, "endpoints" | "findEndpoint" | "time">,
 ): Promise<PreflightResult & { readonly exits: readonly NodeExit[] }> {
   const exits: NodeExit[] = [];
   const stopWatching = cluster.watchExits?.((exit) => void exits.push(exit));
@@ -39,7 +40,7 @@ export async function inspectCluster(
     endpoints: cluster.nodes.map(({ name }) => cluster.endpointOf(name)),
     findEndpoint: (url) => findEndpoint(cluster, definition, url),
     keyPrefix: `${keyPrefix}${PROBE_PREFIX}P`,
-    signal,
+    ...options,
     time: cluster.time,
   }).finally(stopWatching);
   const [exit] = exits;
@@ -55,15 +56,19 @@ export async function checkDefinition(
   cluster: ReachableCluster,
   { definition, locate }: ChosenDatabase,
   { test, keyPrefix, observer, skipsPreflight = false, signal = new AbortController().signal }: StartContext,
+  shapes: readonly ShapeName[],
 ): Promise<{
   readonly writers: readonly string[] | null;
   readonly unreadable: readonly string[];
   readonly exits: readonly NodeExit[];
+  /** Null: the shapes were not tried. */
+  readonly data: DataCoverage | null;
 }> {
-  const skipped = { writers: null, unreadable: [], exits: [] };
+  const skipped = { writers: null, unreadable: [], exits: [], data: null };
   const { http, preflight = true, clientNodes = test.nodes, writeNodes } = definition;
   if (http === undefined || !preflight || skipsPreflight) return skipped;
-  const result = await inspectCluster(cluster, { definition: { ...definition, http }, keyPrefix, signal }).catch(
+  const options = { keyPrefix, signal, shapes, isFresh: test.claims.includes("linearizable") };
+  const result = await inspectCluster(cluster, { definition: { ...definition, http }, ...options }).catch(
     (error: unknown) => {
       if (!signal.aborted) throw error;
       return null;

@@ -30,6 +30,7 @@ export interface Mistake {
 const OPERANDS: { readonly [f in HttpOperation]: readonly string[] } = {
   read: ["key"],
   write: ["key", "value"],
+  delete: ["key"],
   cas: ["key", "from", "to"],
   dump: [],
 };
@@ -39,7 +40,7 @@ const SERVER_ERRORS: readonly ReplyPattern[] = [500, 502, 503, 504];
 
 /** The first mistake that shows without a request, or that would show only under faults. */
 export function findTemplateMistake(template: HttpTemplate): Mistake | null {
-  for (const f of ["read", "write", "cas", "dump"] as const) {
+  for (const f of ["read", "write", "delete", "cas", "dump"] as const) {
     const mistake = template[f] && findRequestMistake(f, addDefaults(f, template[f]));
     if (mistake) return { ...mistake, field: ["http", f, ...mistake.field] };
   }

@@ -14,7 +14,9 @@ import {
   type HttpOperation,
   type HttpRequest,
   type HttpTemplate,
+  isAbsent,
   isOk,
+  isSuccess,
   matches,
   type Operands,
   type ParsedReply,
@@ -32,7 +34,7 @@ const MISMATCH = [409, 412] as const;
 const REDIRECTS = [301, 302, 307, 308];
 const REDIRECTS_MAX = 5;
 const REPLY_BYTES_MAX = 2 ** 20;
-const DUMP_BYTES_MAX = 16 * 2 ** 20;
+const DUMP_BYTES_MAX = 64 * 2 ** 20;
 const ERROR_LENGTH = 120;
 
 export function createHttpClient(
@@ -47,19 +49,29 @@ export function createHttpClient(
     const request = buildRequest(addDefaults(f, spec), operands);
     return parseReply(await connections.send(request, f === "dump" ? DUMP_BYTES_MAX : REPLY_BYTES_MAX, options));
   };
-  const { read, write, cas, dump } = template;
+  const { read, write, delete: remove, cas, dump } = template;
   return {
     async read(key, options) {
       const reply = await send("read", read, { key }, options);
-      return values.has(reply.text) ? reply.text : values.restore(requireValue(read, reply, key));
+      const found = readValue(read, reply, key, (text) => values.has(key, text));
+      return values.restore(key, found === undefined ? requireValue(read, reply, key) : found);
     },
     async write(key, value, options) {
-      values.add(value);
+      values.add(key, value);
       requireOk(write, await send("write", write, { key, value }, options), key);
     },
+    ...(remove && {
+      async delete(key: string, options: OperationOptions) {
+        const reply = await send("delete", remove, { key }, options);
+        // The patterns of the read may describe a success without a value.
+        if (isAbsent(remove, reply, key) || (!isSuccess(reply.status) && isAbsent(read, reply, key)))
+          throw new DefiniteError("mismatch", describe(reply));
+        requireOk(remove, reply, key);
+      },
+    }),
     ...(cas && {
       async cas(key: string, from: Json, to: Json, options: OperationOptions) {
-        values.add(to);
+        values.add(key, to);
         const reply = await send("cas", cas, { key, from, to }, options);
         if (matches(cas.mismatch ?? MISMATCH, reply, key)) throw new DefiniteError("mismatch", `HTTP ${reply.status}`);
         requireOk(cas, reply, key);
@@ -70,7 +82,7 @@ export function createHttpClient(
         const reply = await send("dump", dump, {}, options);
         const state = requireValue({ ...dump, absent: [] }, reply, "");
         if (!isObject(state)) throw new Error(`invalid dump (expected an object, key -> value): ${describe(reply)}`);
-        return Object.fromEntries(Object.entries(state).map(([key, value]) => [key, values.restore(value)]));
+        return Object.fromEntries(Object.entries(state).map(([key, value]) => [key, values.restore(key, value)]));
       },
     }),
     close: () => connections.close(),
@@ -95,6 +107,22 @@ function requireOk(spec: HttpRequest, reply: ParsedReply, key: string): void {
   if (!isOk(spec, reply, key)) throw new Error(describe(reply));
 }
 
+export const isMismatch = (error: unknown): boolean => error instanceof DefiniteError && error.error === "mismatch";
+
+/** A text that was written may come back without quotes, and may look like a missing key. Undefined: the reply has no value. */
+export function readValue(
+  spec: HttpRequest,
+  reply: ParsedReply,
+  key: string,
+  isWritten: (text: string) => boolean,
+): Json | undefined {
+  const whole = [reply.text, reply.text.replace(/\r?\n$/, "")].find(isWritten);
+  if (whole !== undefined && isSuccess(reply.status)) return whole;
+  const reading = readReply(spec, reply, key);
+  if (reading.kind !== "value") return undefined;
+  return reading.value === "" && !isWritten("") ? null : reading.value;
+}
+
 function requireValue(spec: HttpRequest, reply: ParsedReply, key: string): Json {
   const reading = readReply(spec, reply, key);
   if (reading.kind === "value") return reading.value;
@@ -107,23 +135,24 @@ const VALUES = new WeakMap<HttpTemplate, WrittenValues>();
 
 /** Turns the values in replies into those that were written. */
 class WrittenValues {
-  readonly #strings = new Set<string>();
+  /** By key. */
+  readonly #strings = new Map<string, Set<string>>();
   #lengthMax = 1000;
 
-  add(value: Json): void {
-    if (typeof value === "string") this.#strings.add(value);
+  add(key: string, value: Json): void {
+    if (typeof value === "string") this.#strings.set(key, (this.#strings.get(key) ?? new Set<string>()).add(value));
     this.#lengthMax = Math.max(this.#lengthMax, 2 * JSON.stringify(value).length);
   }
 
-  has(text: string): boolean {
-    return this.#strings.has(text);
+  has(key: string, text: string): boolean {
+    return this.#strings.get(key)?.has(text) === true;
   }
 
   /** A value that is much longer than all that were written is still a wrong value, but is kept short in the history. */
-  restore(found: Json): Json {
+  restore(key: string, found: Json): Json {
     const text = JSON.stringify(found);
     if (text.length > this.#lengthMax) return `${shorten(text, ERROR_LENGTH)} (${text.length} characters)`;
-    return typeof found === "string" && this.has(found) ? found : decodeValue(found);
+    return typeof found === "string" && this.has(key, found) ? found : decodeValue(found);
   }
 }
 

@@ -18,7 +18,7 @@ export type ReplyPattern = number | string | { readonly [field: string]: string 
  * A write that is not `ok` is indefinite, unless its reply is listed in `mismatch` or `notDone`.
  */
 export interface HttpRequest {
-  /** Default: GET for read and dump, PUT for write, POST for cas. */
+  /** Default: GET for read and dump, PUT for write, DELETE for delete, POST for cas. */
   readonly method?: string;
   /** With the query, such as /get?key={key}. */
   readonly path: string;
@@ -30,7 +30,7 @@ export interface HttpRequest {
   readonly value?: string;
   /** Replies with status 2xx that mean success. Default: all but those like { success: false } or { error: "..." }. */
   readonly ok?: readonly ReplyPattern[];
-  /** Replies that mean that the key does not exist. Default: 404 and { found: false }. The values null and "" always do. */
+  /** Replies that mean that the key does not exist. Default: 404 and { found: false }. So do null, and "" unless it was written. */
   readonly absent?: readonly ReplyPattern[];
   /** Replies that mean that the current value is not `from`. Default: 409 and 412. */
   readonly mismatch?: readonly ReplyPattern[];
@@ -42,6 +42,7 @@ export interface HttpRequest {
 export interface HttpTemplate {
   readonly read: HttpRequest;
   readonly write: HttpRequest;
+  readonly delete?: HttpRequest;
   readonly cas?: HttpRequest;
   /** Returns the local state of the node as an object, key -> value. */
   readonly dump?: HttpRequest;
@@ -49,7 +50,7 @@ export interface HttpTemplate {
   readonly greet?: string;
 }
 
-export type HttpOperation = "read" | "write" | "cas" | "dump";
+export type HttpOperation = "read" | "write" | "delete" | "cas" | "dump";
 
 /** What the placeholders of a request stand for. */
 export type Operands = { readonly key?: string; readonly value?: Json; readonly from?: Json; readonly to?: Json };
@@ -63,7 +64,29 @@ export function addDefaults(f: HttpOperation, spec: HttpRequest): HttpRequest & 
   if (f === "write") return { method: "PUT", ...(!outside.includes("{value}") && { body: "{value}" }), ...spec };
   if (f === "cas")
     return { method: "POST", ...(!outside.includes("{to}") && { body: '{"from":{from},"to":{to}}' }), ...spec };
-  return { method: "GET", ...spec };
+  return { method: f === "delete" ? "DELETE" : "GET", ...spec };
+}
+
+/** Where the requests have the key, or values. text: in a header or a plain body, where nothing is escaped. */
+export function listPlaces(
+  http: HttpTemplate,
+  operand: "key" | "value",
+): readonly ("path" | "form" | "json" | "text")[] {
+  const has = (text = ""): boolean => (operand === "key" ? /\{key\}/ : /\{(?:value|from|to)\}/).test(text);
+  return (["read", "write", "delete", "cas"] as const).flatMap((f) => {
+    if (http[f] === undefined) return [];
+    const spec = addDefaults(f, http[f]);
+    const { body = "" } = spec;
+    const [path, query] = spec.path.split(/\?(.*)/);
+    const isForm = buildRequest(spec, {}).headers["content-type"]?.startsWith(FORM) === true;
+    const parts = [
+      [path, "path"],
+      [query, "form"],
+      [JSON.stringify(spec.headers), "text"],
+      [body, isJsonTemplate(body) ? "json" : isForm ? "form" : "text"],
+    ] as const;
+    return parts.flatMap(([text, place]) => (has(text) ? place : []));
+  });
 }
 
 export function buildRequest(spec: HttpRequest, operands: Operands): Exchange["request"] {
@@ -161,7 +184,7 @@ function reportsError({ json, text }: ParsedReply): boolean {
 
 const ABSENT: readonly ReplyPattern[] = [404, { "/found": false }, { "/exists": false }];
 
-function isAbsent(spec: HttpRequest, reply: ParsedReply, key: string): boolean {
+export function isAbsent(spec: HttpRequest, reply: ParsedReply, key: string): boolean {
   const isError = !isSuccess(reply.status) && reply.status !== 404;
   // An error says nothing about the key, even if it has no value or `found: false`.
   const patterns = (spec.absent ?? ABSENT).filter((pattern) => {
@@ -183,7 +206,7 @@ export function readReply(spec: HttpRequest, reply: ParsedReply, key: string): R
   if (isAbsent(spec, reply, key)) return { kind: "value", value: null };
   if (!isOk(spec, reply, key)) return { kind: "error" };
   const value = extractValue(spec.value, reply, key);
-  return value === undefined ? { kind: "missing" } : { kind: "value", value: value === "" ? null : value };
+  return value === undefined ? { kind: "missing" } : { kind: "value", value };
 }
 
 function extractValue(place: string | undefined, { json, text }: ParsedReply, key: string): Json | undefined {

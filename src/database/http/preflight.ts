@@ -7,6 +7,8 @@
 import { stringify } from "yaml";
 import { isObject, type Json, sameJson } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
+import type { DataCoverage } from "../../../checker/run/run-record.js";
+import type { ShapeName } from "../../../checker/shapes.js";
 import type { Time } from "../../../nemesis/time.js";
 import { sleep } from "../../../nemesis/timeout.js";
 import type { Exchange } from "../../core/client.js";
@@ -14,10 +16,11 @@ import type { Endpoint } from "../../core/endpoint.js";
 import { formatExchange, shorten } from "../../core/exchange-text.js";
 import { UsageError } from "../../core/usage-error.js";
 import { type DatabaseDefinition, DefiniteError, type OperationOptions } from "../definition.js";
-import { createHttpClient, type FindEndpoint, type HttpClient } from "./http-client.js";
+import { createHttpClient, type FindEndpoint, type HttpClient, isMismatch } from "./http-client.js";
 import { type HttpTemplate, isOk, isSuccess, type ParsedReply, parseReply } from "./http-template.js";
 import type { DefinitionSource } from "../configure.js";
 import { describeAbsence, findTemplateMistake, findValue, listWriteVariants, type Mistake } from "./corrections.js";
+import { tryShapes } from "./try-shapes.js";
 
 export class DefinitionError extends UsageError {
   readonly mistake: Mistake;
@@ -44,6 +47,10 @@ export interface PreflightOptions {
   readonly keyPrefix: string;
   readonly signal: AbortSignal;
   readonly time: Time;
+  /** The shapes to try. Default: none. */
+  readonly shapes?: readonly ShapeName[];
+  /** Whether the test claims that a read returns the latest write. Default: no. */
+  readonly isFresh?: boolean;
 }
 
 export interface PreflightResult {
@@ -66,9 +73,11 @@ export interface PreflightResult {
   readonly slowestMs: number;
   /** What went wrong without being a mistake of the definition. */
   readonly warnings: readonly string[];
+  /** Null: the preflight did not get to the shapes. */
+  readonly data: DataCoverage | null;
 }
 
-/** Writes, reads back, reads a missing key, overwrites, and tries `cas` and `dump`. Rejects only if the signal is aborted. */
+/** Writes, reads back, reads a missing key, overwrites, and tries the other requests and the shapes. Rejects only if the signal is aborted. */
 export const runPreflight = (options: PreflightOptions): Promise<PreflightResult> => new Preflight(options).run();
 
 /** For an election, or for replication, unless the definition has `readyWithinMs`. */
@@ -84,7 +93,9 @@ const FINAL_STATUSES = [401, 404, 405, 411, 415, 422, 501];
 /** Values that replies are unlikely to contain for another reason. */
 const [FIRST_VALUE, NEW_VALUE, CAS_VALUE, WRONG_VALUE] = [731_901, 842_017, 953_129, 964_231];
 
-interface Attempt {
+export type Operate = (client: HttpClient, options: OperationOptions) => Promise<Json | void>;
+
+export interface Attempt {
   readonly node: string;
   /** Undefined: the operation failed. */
   readonly value: Json | undefined;
@@ -141,6 +152,7 @@ class Preflight {
     isStale: false,
     slowestMs: 0,
     warnings: [] as string[],
+    data: null as DataCoverage | null,
   };
 
   constructor(options: PreflightOptions) {
@@ -169,13 +181,26 @@ class Preflight {
     if (writes.length === 0) return;
     const reads = await this.#readBack(writes);
     const shown = reads.filter(shows);
-    await this.#findUnreadable(shown[0]!.of, await this.#readMissingKey());
+    const missing = await this.#readMissingKey();
+    await this.#findUnreadable(shown[0]!.of, missing);
     this.#checkReaders(reads);
     this.#checkReplication(reads);
     const written = await this.#overwrite(shown[0]!.of, shown);
     if (written === null) return;
     await this.#tryDump(written);
     await this.#tryCas(written);
+    const nodes = listNodes(shown.filter(({ of }) => of.key === written.key));
+    const reader = nodes.includes(written.writer) ? written.writer : nodes[0]!;
+    const { keyPrefix, shapes = [], isFresh = false } = this.#options;
+    this.#result.data = await tryShapes(shapes, {
+      http: this.#http,
+      keyPrefix,
+      time: this.#time,
+      isFresh,
+      missing: [...missing, ...(await this.#tryDelete(written, reader))],
+      write: (operate) => this.#attempt(written.writer, operate),
+      read: (operate, isDone) => this.#retry(() => this.#attempt(reader, operate), isDone),
+    });
   }
 
   #keyOf(writer: string): Written {
@@ -443,7 +468,6 @@ class Preflight {
     if (this.#http.cas === undefined) return;
     const cas = (from: number, to: number) => () =>
       this.#attempt(writer, (client, options) => client.cas!(key, from, to, options));
-    const isMismatch = ({ error }: Attempt): boolean => error instanceof DefiniteError && error.error === "mismatch";
     const right = await this.#retry(cas(value, CAS_VALUE), hasSucceeded);
     if (isRefused(right)) {
       const problem = "a compare-and-set with the current value was refused";
@@ -452,7 +476,7 @@ class Preflight {
     }
     if (!hasSucceeded(right)) return this.#warn("a compare-and-set failed", right);
     const wrong = await this.#retry(cas(WRONG_VALUE, FIRST_VALUE), (one) => hasSucceeded(one) || isRefused(one));
-    if (isMismatch(wrong)) return;
+    if (isMismatch(wrong.error)) return;
     if (!hasSucceeded(wrong) && !isRefused(wrong)) return this.#warn("a compare-and-set failed", wrong);
     throw new Refusal({
       field: ["http", "cas", "mismatch"],
@@ -460,6 +484,35 @@ class Preflight {
       evidence: wrong.lines,
       advice: "list what only this reply has, such as 409 or { /swapped: false }",
     });
+  }
+
+  /** Resolves with the read of the deleted key. */
+  async #tryDelete(written: Written, reader: string): Promise<readonly Keyed[]> {
+    if (this.#http.delete === undefined) return [];
+    const { writer, key } = written;
+    const remove = () => this.#attempt(writer, (client, options) => client.delete!(key, options));
+    const done = await this.#retry(remove, (one) => hasSucceeded(one) || isRefused(one));
+    const isGone = ({ value }: Attempt): boolean => value === null;
+    const read = await this.#retry(() => this.#read(reader, written), isGone);
+    const evidence = [...done.lines, ...read.lines];
+    const isOld = typeof read.value === "number" && read.value >= FIRST_VALUE;
+    if ((isRefused(done) || isFinal(done)) && !(isMismatch(done.error) && isGone(read))) {
+      const advice = "compare method, path, headers and body with a request that works";
+      throw new Refusal({ field: ["http", "delete"], problem: "the store refuses the delete", evidence, advice });
+    }
+    if (!isOld && !isGone(read) && (hasSucceeded(read) || isRefused(read))) {
+      const problem = "the reply for a deleted key does not count as absent";
+      throw new Refusal({ field: ["http", "read", "absent"], problem, evidence, advice: "list what only it has" });
+    }
+    if (!isGone(read)) this.#warn("a delete has not shown yet", { ...read, lines: evidence });
+    else if (this.#http.dump !== undefined) {
+      const list: Operate = async (client, options) => (await client.dump!({ ...options, prefix: key }))[key] ?? null;
+      const dump = await this.#retry(() => this.#attempt(reader, list), isGone);
+      const [problem, advice] = [`the dump still has ${key}, which was deleted`, "remove dump or delete"];
+      if (hasSucceeded(dump) && !isGone(dump) && typeof dump.value !== "number")
+        throw new Refusal({ field: ["http", "dump"], problem, evidence: dump.lines, advice });
+    }
+    return [read];
   }
 
   #warn(what: string, { lines }: Attempt): void {
@@ -474,11 +527,7 @@ class Preflight {
     return { ...(await this.#attempt(node, (client, options) => client.read(of.key, options))), of };
   }
 
-  async #attempt(
-    node: string,
-    operate: (client: HttpClient, options: OperationOptions) => Promise<Json | void>,
-    http = this.#http,
-  ): Promise<Attempt> {
+  async #attempt(node: string, operate: Operate, http = this.#http): Promise<Attempt> {
     const { endpoints, findEndpoint, signal } = this.#options;
     const client = createHttpClient(http, endpoints[this.#nodes.indexOf(node)]!, findEndpoint);
     const exchanges: Exchange[] = [];
@@ -506,7 +555,7 @@ class Preflight {
     }
   }
 
-  async #retry(attempt: () => Promise<Attempt>, isDone: (attempt: Attempt) => boolean): Promise<Attempt> {
+  async #retry<Result>(attempt: () => Promise<Result>, isDone: (attempt: Result) => boolean): Promise<Result> {
     const [last] = await this.#repeat([null], attempt, { isDone, waitMs: GRACE_MS });
     return last!;
   }

@@ -1,0 +1,101 @@
+/**
+ * The shapes of the keys and values that an external database gets in place of the short keys and small numbers of a register
+ * history, and the check that they come back unchanged. The name of a key decides its shape.
+ */
+
+import { isObject, type Json } from "./base/json.js";
+import { draw, uniformIndex } from "./base/random.js";
+import type { History, Operation } from "./history/operation.js";
+import { columnsOf } from "./history/operation-columns.js";
+import { readRunRecord } from "./run/run-record.js";
+import type { Verdict } from "./verdict.js";
+
+export interface Shape {
+  /** What a number is sent as. Different numbers give different values. */
+  readonly value?: (n: number) => Json;
+  /** What the first number of a key is sent as. */
+  readonly first?: Json;
+  /** What is put before a key, and a text that a careless store confuses with that. */
+  readonly pads?: readonly [string, string];
+  /** The share of its keys that get the shape. Default: all. */
+  readonly share?: number;
+}
+
+const fill = (length: number, n: number): string => `v${n}`.padEnd(length, "abcdefg") + n;
+
+/** The lengths exceed common limits: 64, 255, 4,096 and 65,535. */
+export const SHAPES = {
+  "text values": { value: (n) => `v${n}` },
+  "long values": { value: (n) => fill(300, n) },
+  "large values": { value: (n) => fill(5000, n) },
+  "very large values": { first: fill(70_000, 0), share: 0.25 },
+  "values with line breaks": { value: (n) => `a\nb\r\nc${n}` },
+  "values with quotes": { value: (n) => `"a" 'b' \\c${n}` },
+  "values with separators": { value: (n) => ` a,b;c:d|e=f&g+h%20\t<${n}> ` },
+  "Unicode values": { value: (n) => `ü€鍵😀${n}` },
+  "digits as text": { value: (n) => `00${n}` },
+  "integers beyond 32 bits": { value: (n) => 2 ** 40 + n },
+  zero: { first: 0 },
+  false: { first: false },
+  "empty text": { first: "" },
+  "null as text": { first: "null" },
+  "long keys": { pads: ["a".repeat(60), `${"a".repeat(59)}b`] },
+  "very long keys": { pads: ["a".repeat(300), `${"a".repeat(299)}b`] },
+  "keys with capitals": { pads: ["Ab", "aB"] },
+  "keys with punctuation": { pads: ["a b:c.d?e#f%g&h+i=j,", "a_b_c_d_e_f_g_h_i_j_"] },
+  "keys with slashes": { pads: ["a/b/", "a_b_"] },
+  "Unicode keys": { pads: ["aü鍵", "aö錠"] },
+} as const satisfies { readonly [name: string]: Shape };
+
+/** The name of a shape of keys or values. */
+export type ShapeName = keyof typeof SHAPES;
+
+// The keys of the object above.
+export const SHAPE_NAMES = Object.keys(SHAPES) as readonly ShapeName[];
+
+/** The shape of a key in a run that uses these shapes. Null: it is sent as it is, like at least a fifth of all keys. */
+export function findShape(key: string, used: readonly string[]): ShapeName | null {
+  const name = SHAPE_NAMES[uniformIndex(draw(0, 0, key), 1.25 * SHAPE_NAMES.length)];
+  if (name === undefined || !used.includes(name)) return null;
+  const { share = 1 }: Shape = SHAPES[name];
+  return draw(0, 1, key) < share ? name : null;
+}
+
+/** Such as `k5 has the shape "large values"`; null if the key has none. */
+export function describeShape(history: History, key: string | null): string | null {
+  const name = key === null ? null : findShape(key, readRunRecord(history)?.shapes ?? []);
+  return name && `${key} has the shape "${name}"`;
+}
+
+/** Adds the shapes of the keys that a violation names, because its operations do not show them. */
+export function addShapes(history: History, verdict: Verdict<unknown>): Verdict<unknown> {
+  const words = new Set(verdict.because.split(/[\s",.:;()]+/));
+  const shaped = columnsOf(history).keys.flatMap((key) => (words.has(key) && describeShape(history, key)) || []);
+  if (shaped.length === 0) return verdict;
+  return { ...verdict, because: `${verdict.because.replace(/\.$/, "")} (${shaped.join(", ")}).` };
+}
+
+/**
+ * Invalid if the database returned something that it was never sent, before the run or for a key whose values have a shape. The
+ * history has a text in place of such a value. No consistency model allows it. Null: it did not happen.
+ */
+export function checkIntact(history: History): Verdict<null> | null {
+  const { shapes = [], changed = [] } = readRunRecord(history) ?? {};
+  const found = new Map(changed.map(({ what, why }) => [what, why]));
+  const witness: number[] = [];
+  const inspect = ({ node, invoked }: Operation, key: string, value: Json | undefined): void => {
+    if (typeof value !== "string") return;
+    const name = findShape(key, shapes);
+    if (name === null || found.has(name)) return;
+    found.set(name, `${node} returned ${key} ${value} (#${invoked})`);
+    witness.push(invoked);
+  };
+  for (const op of shapes.length === 0 ? [] : history.operations) {
+    if (op.f === "read" && op.key !== null) inspect(op, op.key, op.result);
+    else if (op.f === "dump" && isObject(op.result))
+      for (const [key, held] of Object.entries(op.result)) inspect(op, key, [held].flat()[0]);
+  }
+  if (found.size === 0) return null;
+  const because = `${[...found].map(([name, why]) => `${name}: ${why}`).join("; ")}.`;
+  return { checker: "intact", status: "invalid", because, witness, details: null };
+}

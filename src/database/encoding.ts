@@ -1,0 +1,83 @@
+/** Translates between the keys and values of a history and those that an external database gets. */
+
+import type { Json } from "../../checker/base/json.js";
+import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
+import { PROBE_PREFIX } from "../run/await-replicas.js";
+
+/** A store of texts returns 5 as "5". */
+export const formatText = (value: Json): string => (typeof value === "string" ? value : JSON.stringify(value));
+
+const SHOWN_LENGTH = 40;
+
+/** The beginning of a value, and the length of a long one. */
+export function previewValue(value: Json): string {
+  const text = JSON.stringify(value);
+  if (text.length <= SHOWN_LENGTH) return text;
+  return `${formatText(value).length} characters (${text.slice(0, SHOWN_LENGTH / 4)}…)`;
+}
+
+/** Limits the memory for the values of a key that is written throughout a long run. */
+const SHAPED_MAX = 1000;
+
+interface ShapedKey {
+  readonly shape: Shape;
+  /** The number that each value stands for, by its text, in the order in which they were first sent. */
+  readonly sent: Map<string, number>;
+}
+
+/** Shared by all clients of a run. Different keys stay different, and so do different values of one key. */
+export class Encoding {
+  /** Put before every key, so that runs on the same database do not see each other's data. */
+  readonly prefix: string;
+  readonly #shapes: readonly string[];
+  readonly #keys = new Map<string, ShapedKey | null>();
+  /** The keys that have a pad, by their names in the database. */
+  readonly #padded = new Map<string, string>();
+
+  constructor(prefix = "", shapes: readonly string[] = []) {
+    this.prefix = prefix;
+    this.#shapes = shapes;
+  }
+
+  /** Keys that are cut collide, because they differ only at the end. There they look like any other, for searches in logs. */
+  encodeKey(key: string): string {
+    const pad = this.#find(key)?.shape.pads?.[0];
+    if (pad === undefined) return this.prefix + key;
+    const name = this.prefix + pad + this.prefix + key;
+    this.#padded.set(name, key);
+    return name;
+  }
+
+  decodeKey(name: string): string {
+    return this.#padded.get(name) ?? name.slice(this.prefix.length);
+  }
+
+  encodeValue(key: string, n: Json): Json {
+    const shaped = this.#find(key);
+    if (shaped === null || shaped.shape.pads !== undefined || typeof n !== "number") return n;
+    const { shape, sent } = shaped;
+    const [first = n] = sent.values();
+    // Some values stay small, so that a long one is also replaced by a short one. If 0 is taken, the first number is free.
+    const isSmall = shape.value === undefined || n % 4 === 3 || n > first + SHAPED_MAX;
+    const other = isSmall ? (n === shape.first ? first : n) : shape.value(n);
+    const value = n === first ? (shape.first ?? other) : other;
+    sent.set(formatText(value), n);
+    return value;
+  }
+
+  /** A value that was not sent becomes a text, which no write of the history explains. */
+  decodeValue(key: string, value: Json): Json {
+    const shaped = this.#find(key);
+    if (shaped === null || shaped.shape.pads !== undefined || value === null) return value;
+    return shaped.sent.get(formatText(value)) ?? `changed to ${previewValue(value)}`;
+  }
+
+  #find(key: string): ShapedKey | null {
+    if (this.#shapes.length === 0) return null;
+    if (!this.#keys.has(key)) {
+      const name = key.startsWith(PROBE_PREFIX) ? null : findShape(key, this.#shapes);
+      this.#keys.set(key, name && { shape: SHAPES[name], sent: new Map() });
+    }
+    return this.#keys.get(key)!;
+  }
+}

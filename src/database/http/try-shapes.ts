@@ -1,0 +1,150 @@
+/** The last part of the preflight: finds out which shapes of keys and values a store accepts, and whether it keeps them. */
+
+import type { Json } from "../../../checker/base/json.js";
+import { errorMessage } from "../../../checker/base/text.js";
+import type { Finding } from "../../../checker/run/run-record.js";
+import { type Shape, type ShapeName, SHAPES } from "../../../checker/shapes.js";
+import type { Time } from "../../../nemesis/time.js";
+import { shorten } from "../../core/exchange-text.js";
+import { formatText, previewValue } from "../encoding.js";
+import { isMismatch, readValue } from "./http-client.js";
+import { type HttpTemplate, isSuccess, listPlaces } from "./http-template.js";
+import type { Attempt, Operate } from "./preflight.js";
+
+/** A store whose requests work with plain keys and numbers. */
+export interface TriedStore {
+  readonly http: HttpTemplate;
+  readonly keyPrefix: string;
+  readonly time: Time;
+  /** Whether a read must return the latest write. */
+  readonly isFresh: boolean;
+  /** Reads of keys that do not exist. */
+  readonly missing: readonly (Attempt & { readonly of: { readonly key: string } })[];
+  readonly write: (operate: Operate) => Promise<Attempt>;
+  /** Repeats the attempt for a while, until it is done. */
+  readonly read: (operate: Operate, isDone: (attempt: Attempt) => boolean) => Promise<Attempt>;
+}
+
+/** untested: the store or a request cannot carry the shape. changed: proven. missing: lost, unless the reads were stale. */
+type Problem = { readonly kind: "untested" | "changed" | "missing"; readonly why: string };
+
+const untested = (why: string): Problem => ({ kind: "untested", why });
+
+/** Few, because small servers queue few connections. */
+const CLIENTS = 4;
+/** No shape is begun after this time. */
+const WAIT_MS = 20_000;
+
+/** A shape that is neither `untested` nor `changed` was kept, or is left to the run to judge. */
+export async function tryShapes(
+  names: readonly ShapeName[],
+  store: TriedStore,
+): Promise<{ readonly untested: readonly Finding[]; readonly changed: readonly Finding[] }> {
+  const deadlineMs = store.time.nowMs() + WAIT_MS;
+  let count = 0;
+  // A problem counts only if it repeats with other keys.
+  const tryTwice = async (shape: Shape): Promise<Problem | null> =>
+    (await tryShape(shape, `${count++}s`, store)) && tryShape(shape, `${count++}s`, store);
+  const controls = new Map<string, Promise<Problem | null>>();
+  const judge = async (shape: Shape): Promise<Problem | null> => {
+    if (store.time.nowMs() > deadlineMs) return untested(`the store did not answer within ${WAIT_MS / 1000} s`);
+    const obstacle = findObstacle(shape, store);
+    if (obstacle !== null) return untested(obstacle);
+    // A store that converts every text or boolean does not have this type, which is no defect.
+    const type = typeof sampleOf(shape);
+    const control: Shape = type === "number" ? { pads: ["a", "b"] } : { first: type === "string" ? "v" : true };
+    if (!controls.has(type)) controls.set(type, tryTwice(control));
+    const failed = await controls.get(type)!;
+    return failed === null ? tryTwice(shape) : untested(`the store does not keep a plain ${type}: ${failed.why}`);
+  };
+  const problems = new Map<ShapeName, Problem | null>();
+  const pending = names.values();
+  const work = async (): Promise<void> => {
+    for (const name of pending) problems.set(name, await judge(SHAPES[name]));
+  };
+  await Promise.all(Array.from({ length: CLIENTS }, work));
+  const list = (...kinds: readonly (Problem["kind"] | false)[]): readonly Finding[] =>
+    names.flatMap((what) => {
+      const problem = problems.get(what);
+      return problem && kinds.includes(problem.kind) ? { what, why: problem.why } : [];
+    });
+  return { untested: list("untested"), changed: list("changed", store.isFresh && "missing") };
+}
+
+const sampleOf = ({ first, value }: Shape): Json => first ?? value?.(1) ?? 1;
+const isWord = (text: string): boolean => /^\w+$/.test(text);
+
+/** Why the requests cannot carry the shape, whatever the store does. */
+function findObstacle(shape: Shape, { http, missing }: TriedStore): string | null {
+  const text = shape.pads?.[0] ?? formatText(sampleOf(shape));
+  const places = listPlaces(http, shape.pads === undefined ? "value" : "key");
+  const isInText = places.includes("text") || http.read.value?.includes("{value}") === true;
+  if (!isWord(text) && isInText) return "a request or reply has them in a header or in plain text";
+  if (text === "" && places.some((place) => place !== "json")) return "only a JSON body can carry it";
+  const looksMissing = missing.some(
+    ({ reply, of }) => reply !== null && readValue(http.read, reply, of.key, (one) => one === text) === text,
+  );
+  return looksMissing ? "the store returns the same for a key that does not exist" : null;
+}
+
+/** Sends every request of the template with this shape. Null: all is well. */
+async function tryShape(shape: Shape, id: string, store: TriedStore): Promise<Problem | null> {
+  const { http } = store;
+  const { pads } = shape;
+  const entries: readonly (readonly [string, Json])[] =
+    pads === undefined
+      ? [[store.keyPrefix + id, sampleOf(shape)]]
+      : [`${pads[0]}0`, `${pads[0]}1`, `${pads[1]}0`].map((name, i) => [store.keyPrefix + id + name, 731_001 + i]);
+  const [key, value] = entries[0]!;
+  const refuse = (f: string, attempt: Attempt): Problem => untested(`the ${f} failed: ${describeFailure(attempt)}`);
+  for (const [name, held] of entries) {
+    const write = await store.write((client, options) => client.write(name, held, options));
+    if (write.value === undefined) return refuse("write", write);
+  }
+  if (http.cas !== undefined) {
+    const cas = await store.write((client, options) => client.cas!(key, value, value, options));
+    if (cas.value === undefined && !isMismatch(cas.error)) return refuse("compare-and-set", cas);
+  }
+  for (const [name, held] of entries) {
+    const shows = (one: Attempt): boolean => one.value !== undefined && isSame(one.value, held);
+    const isDone = (one: Attempt): boolean => (one.value ?? null) !== null;
+    const read = await store.read((client, options) => client.read(name, options), isDone);
+    if (read.value === undefined && !isSuccess(read.reply?.status ?? 0)) return refuse("read", read);
+    if (!shows(read)) return explainRead(shape, held, read, http);
+  }
+  if (http.dump !== undefined) {
+    const dump: Operate = async (client, options) => (await client.dump!({ ...options, prefix: key }))[key] ?? null;
+    const shows = (one: Attempt): boolean => one.value !== undefined && isSame(one.value, value);
+    if (!shows(await store.read(dump, shows))) return untested("the dump does not show them as they were written");
+  }
+  if (http.delete === undefined || pads === undefined) return null;
+  const deleted = await store.write((client, options) => client.delete!(key, options));
+  if (deleted.value === undefined) return refuse("delete", deleted);
+  if (new Set(listPlaces(http, "key")).size === 1) return null;
+  const isGone = (one: Attempt): boolean => one.value === null;
+  const read = await store.read((client, options) => client.read(key, options), isGone);
+  return isGone(read) ? null : untested("the delete does not seem to name the same key as the write");
+}
+
+const isSame = (found: Json, sent: Json): boolean => found !== null && formatText(found) === formatText(sent);
+
+const describeFailure = ({ error }: Attempt): string => shorten(errorMessage(error), 80);
+
+/** For a read that was answered, but not with the value that was sent. */
+function explainRead(shape: Shape, sent: Json, { node, value, reply }: Attempt, http: HttpTemplate): Problem {
+  const found = value === undefined ? `the reply ${previewValue(reply!.text)}` : previewValue(value);
+  const pad = shape.pads?.[0];
+  const to = pad === undefined ? "" : ` to one of three similar keys with ${previewValue(pad)}`;
+  const why = `${previewValue(sent)} was written${to}, but ${node} returned ${value === null ? "nothing" : found}`;
+  const places = new Set(listPlaces(http, "key"));
+  const escaped = encodeURIComponent(formatText(sent));
+  const isUndecided =
+    pad === undefined
+      ? // Servers need not decode a URL, and many leave empty members out of a reply.
+        (escaped !== formatText(sent) && reply!.text.includes(escaped)) ||
+        ((value ?? null) === null && isSuccess(reply!.status) && (sent === "null" || (!sent && value !== null)))
+      : (pad.includes("/") && places.has("path")) || (!isWord(pad) && typeof value !== "number" && places.size > 1);
+  return isUndecided
+    ? untested(`${why}, which may be due to the request or the format of the reply`)
+    : { kind: value === null ? "missing" : "changed", why };
+}
