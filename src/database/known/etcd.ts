@@ -70,6 +70,7 @@ export const etcd = defineKnownDatabase("etcd", {
     },
     ready: { http: "/health" },
     run: RUN_DEFAULTS,
+    shapes: { except: [] },
     campaign: {
       failoverMs: 1500,
       nodes: [3, 1, 3],
@@ -185,6 +186,7 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
       return entry === undefined ? null : valueOf(entry);
     },
     write: async (key, value, { signal }) => void (await postJson(`${url}kv/put`, put(key, value), signal)),
+    delete: async (key, { signal }) => void (await postJson(`${url}kv/deleterange`, { key: encode(key) }, signal)),
     cas: async (key, from, to, { signal }) => {
       const isCurrent = { key: encode(key), target: "VALUE", result: "EQUAL", value: encode(JSON.stringify(from)) };
       const { succeeded } = await txn({ compare: [isCurrent], success: [{ request_put: put(key, to) }] }, signal);

@@ -58,6 +58,7 @@ export const patroni = defineKnownDatabase("patroni", {
         () => openPostgresSession({ host, port }),
       ),
     run: RUN_DEFAULTS,
+    shapes: { except: ["very long keys"] },
     campaign: { failoverMs: 20_000, set: { synchronous_mode: [true, true, true, false] } },
   }),
 });

@@ -97,6 +97,7 @@ export const postgres = defineKnownDatabase("postgres", {
         ),
       scans: true,
       run: RUN_DEFAULTS,
+      shapes: { except: ["very long keys"] },
       campaign: {
         // There is no failover. A restart takes about as long.
         failoverMs: 1000,

@@ -59,6 +59,7 @@ const defineServer =
       promises: promisesOf(settings),
       client: (at) => createClient(() => RedisConnection.open(at.connect(), password.forClient()), settings),
       // Sentinel needs some seconds for a failover, and so do the replicas to follow.
+      shapes: { except: [] },
       run: { ...RUN_DEFAULTS, ...(hasSentinel ? { nemesisInterval: "10", timeLimit: "20" } : {}) },
       campaign: {
         failoverMs: 2000,
@@ -293,6 +294,11 @@ function createClient(open: () => Promise<RedisConnection>, { reads, wait }: Set
     read: async (key) => parseValue(await send(...readCommand(key))),
     write: async (key, value) => {
       await send("SET", key, JSON.stringify(value));
+      await awaitReplicas();
+    },
+    delete: async (key) => {
+      // Replicas get no delete that found nothing, so there would be nothing to wait for.
+      if ((await send("DEL", key)) === 0) throw new DefiniteError("mismatch", "the key does not exist");
       await awaitReplicas();
     },
     cas: async (key, from, to) => {

@@ -99,6 +99,11 @@ export function createSqlClient(
     connect: () => connection.get().then(ignore, ignore),
     read: async (key) => (await current()).read(key),
     write: async (key, value) => (await current()).write(key, value),
+    delete: async (key) => {
+      const { changed } = await (await current()).query(`delete from ${TABLE} where k = ?`, key);
+      // Other nodes, which may have the row, then hear nothing of it.
+      if (changed === 0) throw new DefiniteError("mismatch", "the key does not exist");
+    },
     cas: async (key, from, to) => {
       const update = `update ${TABLE} set v = ? where k = ? and v = ?`;
       const { changed } = await (await current()).query(update, encode(to), key, encode(from));
