@@ -27,6 +27,8 @@ const START_EXAMPLE = "python3 store.py --port {port} --data {data} --peers {pee
 
 interface InitFlags extends Answers {
   readonly db?: string;
+  readonly delete?: string;
+  readonly cas?: string;
   readonly openapi?: string;
   readonly workflow: boolean;
 }
@@ -49,9 +51,11 @@ export function initCommand(): Command {
     .optionsGroup("Requests:")
     .option("--write <curl>", "a curl command that writes a key")
     .option("--read <curl>", "a curl command that reads it")
+    .option("--delete <curl>", "one that deletes it, if the store can")
+    .option("--cas <curl>", "one that replaces its value only if that is the expected one")
     .option(
       "--openapi <path>",
-      `without those: the OpenAPI document of the nodes (default: ${OPENAPI_PATHS[0]} and others)`,
+      `without --write: the OpenAPI document of the nodes (default: ${OPENAPI_PATHS[0]} and others)`,
     )
     .optionsGroup("Options:")
     .option("--expect <model>", "what the store promises, such as causal or converges (default: linearizable)")
@@ -131,13 +135,16 @@ async function describeOwnStore(dir: string, given: InitFlags) {
     ),
     ...(flags.programs === undefined || flags.compose !== undefined ? [] : ["--programs requires a Compose file"]),
     ...((flags.write === undefined) === (flags.read === undefined) ? [] : ["--write and --read require each other"]),
+    ...(flags.write === undefined && (flags.delete ?? flags.cas) !== undefined
+      ? ["--delete and --cas require --write and --read"]
+      : []),
     ...(flags.write === undefined || flags.openapi === undefined ? [] : ["--openapi has no effect with --write"]),
     ...(flags.openapi?.startsWith("/") === false
       ? [invalidValue("--openapi", flags.openapi, "expected a path such as /openapi.json")]
       : []),
   ];
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
-  const pasted = flags.write === undefined ? null : readCurlLines(flags.write, flags.read ?? "");
+  const pasted = flags.write === undefined ? null : readCurlLines(flags.write, flags.read ?? "", flags);
   const draft = draftDefinition(basename(resolve(dir)), dir, flags, pasted?.port ?? null);
   const nodes = flags.start === undefined || flags.first !== undefined ? null : Number(flags.nodes ?? 3);
   let tried = pasted?.http ?? { read: { path: "/{key}" }, write: { path: "/{key}" } };

@@ -80,3 +80,22 @@ test("OpenAPI: the write may be on one node only, and requests between nodes are
     write: { path: "/items/{key}", body: '{"value":{value}}' },
   });
 });
+
+test.each<[string, object]>([
+  [`curl localhost/cas/foo -d '{"from":1,"to":2}'`, { path: "/cas/{key}", body: '{"from":{from},"to":{to}}' }],
+  [
+    "curl -X PUT 'localhost/kv/foo?prevValue=a' -d value=b",
+    { method: "PUT", path: "/kv/{key}?prevValue={from}", body: "value={to}" },
+  ],
+  [`curl localhost/kv/foo/swap -d '["{from}","{to}"]'`, { path: "/kv/{key}/swap", body: '["{from}","{to}"]' }],
+])("a delete and the compare-and-set %s become templates", (cas, template) => {
+  const others = { delete: "curl -X DELETE localhost/kv/foo", cas };
+  const { http } = readCurlLines("curl -X PUT localhost/kv/foo -d 1", "curl localhost/kv/foo", others);
+  expect([http.delete, http.cas]).toEqual([BY_PATH, template]);
+});
+
+test("a compare-and-set whose parts have no telling names asks for placeholders", () => {
+  const read = () =>
+    readCurlLines("curl localhost/kv/a -d 1", "curl localhost/kv/a", { cas: "curl localhost/cas/a/1/2" });
+  expect(read).toThrow("cannot tell which part is the from: write {from} there");
+});

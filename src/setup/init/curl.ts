@@ -1,4 +1,4 @@
-/** Turns two pasted `curl` lines into request templates. */
+/** Turns pasted `curl` lines into request templates. */
 
 import { parseArgs } from "node:util";
 import { split } from "shlex";
@@ -11,10 +11,17 @@ import type { HttpRequest, HttpTemplate } from "../../database/http/http-templat
 export const KEY_NAME = /^(?:x-)?(?:key|k|id|name)$/i;
 export const VALUE_NAME = /^(?:x-)?(?:value|val|v|data|content)$/i;
 
+const FROM_NAME = /^(?:x-)?(?:from$|old|prev|expect|current)/i;
+const TO_NAME = /^(?:x-)?(?:to$|new|next)/i;
+
 export const EXAMPLES = {
   write: `curl -X PUT localhost:8000/kv/foo -d '{"value":"bar"}'`,
   read: "curl localhost:8000/kv/foo",
+  delete: "curl -X DELETE localhost:8000/kv/foo",
+  cas: `curl localhost:8000/cas/foo -d '{"from":"bar","to":"baz"}'`,
 } as const;
+
+type Operation = keyof typeof EXAMPLES;
 
 interface CurlRequest {
   readonly method: string;
@@ -24,7 +31,7 @@ interface CurlRequest {
   readonly body: string;
 }
 
-const refuse = (f: "read" | "write", line: string, why: string): UsageError =>
+const refuse = (f: Operation, line: string, why: string): UsageError =>
   new UsageError("invalid options:", [invalidValue(`--${f}`, line, why)]);
 
 /** Splits a command line as a shell does. @throws UsageError */
@@ -51,7 +58,7 @@ const CURL_OPTIONS = {
   get: { type: "boolean", short: "G" },
 } as const;
 
-function parseCurl(f: "read" | "write", line: string): CurlRequest {
+function parseCurl(f: Operation, line: string): CurlRequest {
   const words = splitWords(`--${f}`, line);
   const args = words.slice(1, words.includes("|") ? words.indexOf("|") : undefined);
   const { values, positionals } = parseArgs({ args, options: CURL_OPTIONS, strict: false, allowPositionals: true });
@@ -144,20 +151,21 @@ const isNamedKey = ({ name }: Slot): boolean => /^(?:x-)?key$/i.test(name);
 const isSegment = ({ place }: Slot): boolean => place === "segment";
 
 /**
- * The lines are examples with some key and value, or contain {key} and {value}. `port`: that of the write.
+ * The lines are examples with some key and value, or contain {key}, {value}, {from} and {to}. `port`: that of the write.
  * @throws UsageError if a line is no HTTP request, or its key or value cannot be found
  */
 export function readCurlLines(
   writeLine: string,
   readLine: string,
+  others: { readonly delete?: string; readonly cas?: string } = {},
 ): { readonly http: HttpTemplate; readonly port: number } {
   let [write, read] = [parseCurl("write", writeLine), parseCurl("read", readLine)];
-  const mark = (f: "read" | "write", request: CurlRequest, index: number, name: string): CurlRequest => {
+  const mark = (f: Operation, request: CurlRequest, index: number, name: string): CurlRequest => {
     if (has(request, `{${name}}`)) return request;
     if (index >= 0) return fillSlot(request, index, `{${name}}`);
     throw refuse(
       f,
-      f === "read" ? readLine : writeLine,
+      { ...others, read: readLine, write: writeLine }[f]!,
       `cannot tell which part is the ${name}: write {${name}} there`,
     );
   };
@@ -189,7 +197,30 @@ export function readCurlLines(
     (slot, index) => write.body === "" && isFree(slot) && index === writeKey + 1 && slot.place !== "header",
   ]);
   write = mark("write", write, value, "value");
-  return { http: { read: toTemplate(read, "GET"), write: toTemplate(write, "PUT") }, port: write.port };
+  const readOther = (f: "delete" | "cas", line: string): CurlRequest => {
+    const tests = {
+      key: [isNamedKey, ({ text }: Slot) => text === example, ({ name }: Slot) => KEY_NAME.test(name), isSegment],
+      ...(f === "cas" && {
+        from: [({ name }: Slot) => FROM_NAME.test(name)],
+        to: [({ name }: Slot) => TO_NAME.test(name), ({ name }: Slot) => VALUE_NAME.test(name)],
+      }),
+    };
+    // All are found first, because a body with a placeholder may no longer be JSON.
+    const request = parseCurl(f, line);
+    const names = Object.entries(tests).flatMap(([name, some]) => {
+      const index = findSlot(listSlots(request), some);
+      return mark(f, request, index, name) === request ? [] : [[index, `{${name}}`] as const];
+    });
+    let next = 0;
+    return mapSlots(request, () => new Map(names).get(next++) ?? null);
+  };
+  const http = {
+    read: toTemplate(read, "GET"),
+    write: toTemplate(write, "PUT"),
+    ...(others.delete !== undefined && { delete: toTemplate(readOther("delete", others.delete), "DELETE") }),
+    ...(others.cas !== undefined && { cas: toTemplate(readOther("cas", others.cas), "POST") }),
+  };
+  return { http, port: write.port };
 }
 
 const toTemplate = ({ method, path, headers, body }: CurlRequest, usualMethod: string): HttpRequest => ({
