@@ -37,7 +37,7 @@ export { casRegister, register } from "./model/register.js";
 export type { Signature, Signatures } from "./model/signatures.js";
 export { type ModelSpec, type NondeterministicModelSpec, defineModel } from "./model/user.js";
 export type { ConvergenceDetails } from "./run/convergence-details.js";
-export { checkConvergence } from "./run/convergence.js";
+export { checkConvergence, checkDurability } from "./run/convergence.js";
 export type { Figures, KindFigures, Latency, PerformanceDetails } from "./run/performance-details.js";
 export { checkPerformance, measurePerformance } from "./run/performance.js";
 export { checkVacuity } from "./run/vacuity.js";

@@ -7,7 +7,7 @@
 
 import { isObject } from "./base/json.js";
 import { checkStrongest } from "./consistency/strongest.js";
-import { checkConvergence } from "./run/convergence.js";
+import { checkConvergence, checkDurability } from "./run/convergence.js";
 import type { History } from "./history/operation.js";
 import { columnsOf } from "./history/operation-columns.js";
 import { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
@@ -22,7 +22,7 @@ import { suspectClient } from "./suspect-client.js";
 import { SEVERITY, type Validity, type Verdict, worstValidity } from "./verdict.js";
 import { checkWorkload, checkerForWorkload, type CheckableWorkload, WORKLOAD_CHECKERS } from "./workload/workload.js";
 import { errorMessage } from "./base/text.js";
-import { checkCompletion } from "./run/completion.js";
+import { checkCompletion, checkRecovery } from "./run/completion.js";
 import { countLostWrites, describeLostWrites, type LostWrites } from "./run/lost-writes.js";
 import { readRunRecord } from "./run/run-record.js";
 import { checkSurvival, hasAllowedExits } from "./run/survival.js";
@@ -35,6 +35,7 @@ export const CLAIM_NAMES = [
   "consistency",
   "fresh",
   "converges",
+  "durable",
   "available",
   "protocol",
   ...WORKLOAD_CHECKERS,
@@ -73,6 +74,8 @@ export interface JudgeOptions {
    * of `claims` gives `unknown`. Default: none.
    */
   readonly unpromised?: readonly ("damage" | "wipe")[];
+  /** The database orders writes by time even if it is not linearizable, so that more lost writes can be proven. Default: false. */
+  readonly latestWriteWins?: boolean;
   /** The minimum share of successful operations, 0..1, for the claim "available". */
   readonly availability?: number;
   /** Step budget of the linearizability search. */
@@ -103,7 +106,7 @@ export interface RunVerdict {
 }
 
 /** Checkers that decide whether the database was tested, and not what it guarantees. */
-const EVIDENCE_CHECKERS = ["expected", "not-vacuous", "survived", "completed"];
+const EVIDENCE_CHECKERS = ["expected", "not-vacuous", "survived", "recovered", "completed"];
 
 export const isEvidence = ({ checker }: { readonly checker: string }): boolean => EVIDENCE_CHECKERS.includes(checker);
 
@@ -139,11 +142,19 @@ const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
 /** Checkers that apply to every history. */
 const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
   // The protocol of Maelstrom has no request for the state of a replica.
-  converges: (history, { claims }) => (claims.includes("protocol") ? null : checkConvergence(history)),
+  converges: (history, { claims, latestWriteWins = false }) =>
+    claims.includes("protocol")
+      ? null
+      : checkConvergence(history, { isWeak: !latestWriteWins && !claims.includes("linearizable") }),
+  durable: (_, { claims }, of) => (claims.includes("durable") ? checkDurability(of("converges")) : null),
   intact: checkIntact,
   survived: (history) => {
     const record = readRunRecord(history);
     return record === null ? null : checkSurvival(history, record);
+  },
+  recovered: (history) => {
+    const record = readRunRecord(history);
+    return record === null ? null : checkRecovery(history, record);
   },
   completed: (history, { isRun = false }) => {
     const record = readRunRecord(history);
@@ -183,7 +194,7 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
   };
   // Of a history without operations everything holds, which says nothing.
   const allowVacuous = options.allowVacuous === true && columnsOf(history).count > 0;
-  const evidence = ["intact", "survived", "completed"].filter((name) => of(name) !== null);
+  const evidence = ["intact", "survived", "recovered", "completed"].filter((name) => of(name) !== null);
   // A checker of the user replaces a built-in one of the same name.
   const replaced = (options.checkers ?? []).map(({ name }) => name).filter((checker) => !isEvidence({ checker }));
   const isAdded = options.convergesIfReadable !== false && readRunRecord(history)?.wait?.addsClaim === true;
@@ -193,8 +204,10 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
     ...(allowVacuous ? [] : ["not-vacuous"]),
   ];
   const { informational } = options;
+  // The count of lost writes is among the details of convergence.
+  const needed = claims.includes("durable") ? [...claims, "converges"] : claims;
   const asked = Object.keys(checkers)
-    .filter((name) => informational === undefined || informational.includes(name) || claims.includes(name))
+    .filter((name) => informational === undefined || informational.includes(name) || needed.includes(name))
     .filter((name) => !replaced.includes(name));
   const verdicts = asked.flatMap((name) => of(name) ?? []);
   // A claim without a checker must not pass silently.
@@ -217,7 +230,7 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
       status === "invalid" &&
       claims.includes(checker) &&
       // The witness of a crash is its event.
-      !(checker === "survived" && witness.some((index) => index < destroyed.index)),
+      !(isEvidence({ checker }) && witness.some((index) => index < destroyed.index)),
   );
   if (destroyed !== undefined && excused.length > 0) {
     for (const { checker } of excused) claims.splice(claims.indexOf(checker), 1);
@@ -321,7 +334,8 @@ function summarizeReasons(deciding: readonly Verdict<unknown>[]): string {
   const status = worstValidity(deciding);
   if (status === "valid") {
     const held = deciding.filter((verdict) => !isEvidence(verdict) || hasAllowedExits(verdict));
-    return joinSentences(held.map(({ because }) => because));
+    const covered = deciding.find(({ checker }) => checker === "completed")?.because ?? "";
+    return `${joinSentences(held.map(({ because }) => because))} ${covered}`.trim();
   }
   // After a violation, missing evidence no longer matters.
   const reasons = deciding
@@ -343,7 +357,8 @@ const SUMMARIES: { readonly [checker: string]: { readonly invalid: string; reado
   linearizable: { invalid: "not linearizable", unknown: "unknown whether linearizable" },
   intact: { invalid: "not intact", unknown: "unknown whether data is intact" },
   fresh: { invalid: "stale reads", unknown: "unknown whether reads are fresh" },
-  converges: { invalid: "replicas diverged or lost writes", unknown: "unknown whether the replicas converge" },
+  converges: { invalid: "replicas diverged", unknown: "unknown whether the replicas converge" },
+  durable: { invalid: "lost writes", unknown: "unknown whether writes were lost" },
 };
 
 /** What a verdict is about. Claimed models are more specific than "consistency" or "isolation". */
@@ -361,6 +376,7 @@ export const nameViolatedProperty = (verdict: Verdict<unknown>): string =>
 
 /** A few words, such as "not linearizable". */
 export function describeVerdict({ checker, status }: Verdict<unknown>): string {
+  if (checker === "recovered" && status === "invalid") return "did not recover";
   if (isEvidence({ checker })) return status === "invalid" ? "a node failed" : "inconclusive";
   const summary = SUMMARIES[checker];
   if (summary === undefined) return status === "invalid" ? checker : `unknown whether the check "${checker}" holds`;

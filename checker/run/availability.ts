@@ -2,7 +2,7 @@
 
 import type { History } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
-import { listMainOperations } from "./run-record.js";
+import { markLoad } from "./run-record.js";
 
 export interface AvailabilityDetails {
   readonly operations: number;
@@ -14,7 +14,7 @@ export interface AvailabilityDetails {
 /** `required`: the minimum share of operations that end ok, 0..1. */
 export const checkAvailability = (history: History, required: number): Verdict<AvailabilityDetails> => {
   const checker = "available";
-  const operations = listMainOperations(history);
+  const operations = history.operations.filter((_, row) => markLoad(history)[row] === 1);
   const failed = operations.filter(({ type }) => type !== "ok");
   const ok = operations.length - failed.length;
   const details = { operations: operations.length, ok, required };

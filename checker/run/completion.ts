@@ -1,23 +1,42 @@
-/** Checks that a database was tested to the end: a database that stops answering contradicts nothing. */
+/** Checks that a database was tested to the end, and says what the run covered: a database that stops answering contradicts nothing. */
 
-import { countEach } from "../base/lists.js";
-import { formatCount } from "../base/text.js";
+import { addTo, countEach } from "../base/lists.js";
+import { formatCount, formatList } from "../base/text.js";
 import type { History, Operation } from "../history/operation.js";
-import { columnsOf, OK, rowsByCompletion } from "../history/operation-columns.js";
-import type { Verdict } from "../verdict.js";
-import { countMainOperations, type RunRecord } from "./run-record.js";
-import { effectsOfRow } from "./vacuity.js";
+import { columnsOf, OK } from "../history/operation-columns.js";
+import { findDetails, type Verdict } from "../verdict.js";
+import { markLoad, type RunRecord, type Finding } from "./run-record.js";
+import { effectsOfRow, summarizeFaults } from "./vacuity.js";
 
-export interface CompletionDetails {
+/** The strength of a pass, in words. Each is empty if there is nothing to say. */
+export interface Coverage {
+  /** Such as `leader isolated, all nodes killed (3 times)`. */
+  readonly trials: string;
+  /** Such as `the last writes of 312 keys`. */
+  readonly readBack: string;
+  /** Such as `deletes (the definition has no request for them)`. */
+  readonly untested: string;
+}
+
+export interface CompletionDetails extends Coverage {
   readonly interrupted: boolean;
   /** Whether the database worked after the last fault, however little it did before. */
   readonly recovered: boolean;
   /** What is missing for a pass; empty if nothing is. */
   readonly reasons: readonly string[];
+  /** The event index at which each trial began, and the one at which the final phase did, without a name. */
+  readonly beginnings: readonly { readonly name: string | null; readonly index: number }[];
+}
+
+/** The trial in which the last of these operations was invoked. Null: the run has only one, or it was in the final phase. */
+export function findTrial(verdicts: readonly Verdict<unknown>[], invocations: readonly number[]): string | null {
+  const { beginnings = [] } = (findDetails(verdicts, "completed") ?? {}) as Partial<CompletionDetails>;
+  const found = beginnings.findLast(({ index }) => invocations.some((invoked) => invoked > index));
+  return beginnings.filter(({ name }) => name !== null).length > 1 ? (found?.name ?? null) : null;
 }
 
 /**
- * `valid` if the run reached its end and, after the last fault, the database accepted a write, answered all final reads and
+ * `valid` if the run reached its end and, after its last trial, the database accepted a write, answered all final reads and
  * served clients on every node that should. Otherwise `unknown`, with what is missing and where. Never `invalid`.
  */
 export function checkCompletion(history: History, record: RunRecord | null): Verdict<CompletionDetails> {
@@ -26,16 +45,37 @@ export function checkCompletion(history: History, record: RunRecord | null): Ver
       ? listMissing(history, record)
       : { atEnd: [describeEarlyEnd(history, record)], before: [] };
   const reasons = [...atEnd, ...before];
+  const coverage = record === null ? { trials: "", readBack: "", untested: "" } : describeCoverage(history, record);
+  const parts = { Trials: coverage.trials, "Read back": coverage.readBack, "Not tested": coverage.untested };
+  const covered = Object.entries(parts).flatMap(([name, text]) => (text === "" ? [] : `${name}: ${text}.`));
+  const beginnings = [
+    ...(record?.trials ?? []).map(({ name, from }) => ({ name, index: from })),
+    ...(typeof record?.finalFrom === "number" ? [{ name: null, index: record.finalFrom }] : []),
+  ];
+  const interrupted = record?.end === "interrupted";
   return {
     checker: "completed",
     status: reasons.length === 0 ? "valid" : "unknown",
-    because:
-      reasons.length === 0
-        ? "After the last fault, a write and all final reads succeeded."
-        : `Inconclusive: ${reasons.join("; ")}.`,
+    because: reasons.length === 0 ? covered.join(" ") : `Inconclusive: ${reasons.join("; ")}.`,
     witness: [],
-    details: { interrupted: record?.end === "interrupted", recovered: atEnd.length === 0, reasons },
+    details: { interrupted, recovered: atEnd.length === 0, reasons, beginnings, ...coverage },
   };
+}
+
+/** `invalid` if the database no longer served what it had served before, unless kvtest itself was kept from running. Null: it did. */
+export function checkRecovery(history: History, { unrecovered, trials }: RunRecord): Verdict<null> | null {
+  if (unrecovered === null) return null;
+  const { index, lost, waitedMs, lateMs } = unrecovered;
+  const name = trials.findLast(({ from }) => from < index)?.name ?? "";
+  const what = `${(waitedMs / 1000).toFixed(0)} s after ${name === "" ? "the last fault" : `the trial "${name}"`}, ${formatList(lost)}`;
+  const verdict = { checker: "recovered", witness: [], details: null };
+  if (2 * lateMs > waitedMs) {
+    const because = `Inconclusive: ${what}, but the machine was too busy to run kvtest for ${(lateMs / 1000).toFixed(0)} s of that.`;
+    return { ...verdict, status: "unknown", because };
+  }
+  const failed = history.operations.findLast((op) => op.invoked < index && op.type !== "ok");
+  const because = `The database did not recover: ${what}. It did before. To allow more time, set --recovery-timeout.`;
+  return { ...verdict, status: "invalid", because, witness: [failed?.invoked ?? index] };
 }
 
 function describeEarlyEnd({ run = [] }: History, record: RunRecord | null): string {
@@ -45,46 +85,48 @@ function describeEarlyEnd({ run = [] }: History, record: RunRecord | null): stri
     : "the run was interrupted: its history stops before the end";
 }
 
-/** What is missing in the final phase, and before it. */
+/** Long faults may let almost everything fail. That is no test only if the successes are also few. */
+const SUCCESS_SHARE_MIN = 0.05;
+const FEW_SUCCESSES = 50;
+
+/** What is missing after the last trial, and in the trials. */
 function listMissing(history: History, record: RunRecord): Record<"atEnd" | "before", readonly string[]> {
   const columns = columnsOf(history);
-  const { count, type, f, names, node, nodes, completed } = columns;
-  const mainCount = countMainOperations(history);
-  const service = new Service(record.serving);
-  let next = 0;
-  for (const row of rowsByCompletion(completed)) {
-    while ((history.faults[next]?.index ?? Infinity) < completed[row]!) service.addFault(history.faults[next++]!);
+  const { count, type, f, names, node, nodes, invoked } = columns;
+  const [isLoad, { reverted }] = [markLoad(history), record.trials.at(-1)!];
+  const [servedEver, served, failed] = [new Set<string>(), new Set<string>(), [] as Operation[]];
+  let [hasWrite, hasEarlierWrite, attempted, succeeded] = [false, false, 0, 0];
+  for (let row = 0; row < count; row++) {
     if (names[f[row]!] === "dump") continue;
-    const { writes } = effectsOfRow(columns, row, record.operations);
-    if (type[row] === OK) service.add(nodes[node[row]!] ?? "", writes, row >= mainCount);
-    else if (writes) service.addFailedWrite(nodes[node[row]!] ?? "", columns.errors.get(row) ?? null);
+    const isLate = invoked[row]! > reverted;
+    attempted += isLoad[row]!;
+    if (type[row] !== OK) {
+      if (isLate) failed.push(columns.operation(row));
+      continue;
+    }
+    succeeded += isLoad[row]!;
+    for (const set of isLate ? [servedEver, served] : [servedEver]) set.add(nodes[node[row]!] ?? "");
+    if (isLate) hasWrite ||= effectsOfRow(columns, row, record.operations).writes;
+    else hasEarlierWrite ||= effectsOfRow(columns, row, record.operations).writes;
   }
-  const failed = Array.from({ length: count - mainCount }, (_, i) => columns.operation(mainCount + i)).filter(
-    (op) => op.type !== "ok" && op.f !== "dump",
-  );
   const errorOn = (those: readonly string[]) => quoteError(failed.filter((op) => those.includes(op.node ?? "")));
-  const { hasWrite, silent, readOnly } = service.assess();
+  const silent = record.serving.filter((name) => !served.has(name));
   const after = history.faults.length === 0 ? "at the end" : "after the last fault";
-  const hasServed = (name: string): boolean =>
-    type.some((one, row) => one === OK && nodes[node[row]!] === name && names[f[row]!] !== "dump");
   const hint =
-    silent.length < record.serving.length && !silent.some(hasServed)
+    silent.length < record.serving.length && !silent.some((name) => servedEver.has(name))
       ? ' (if they need not, name the others or "leader" in clientNodes of the definition)'
       : "";
   const reasons = [
     ...(silent.length === 0 ? [] : [`${silent.join(", ")} served no operation ${after}${errorOn(silent)}${hint}`]),
     ...(hasWrite ? [] : [`no write succeeded ${after}${silent.length === 0 ? quoteError(failed) : ""}`]),
-    ...(!hasWrite || readOnly.length === 0
-      ? []
-      : [`${readOnly.join(", ")} accepted writes before, but none ${after}${errorOn(readOnly)}`]),
   ];
-  const succeeded = type.subarray(0, mainCount).reduce((sum, one) => sum + Number(one === OK), 0);
   const before: string[] = [];
-  if (hasWrite && !service.hasEarlierWrite) before.push("no write succeeded before the final phase");
-  else if (succeeded < Math.min(FEW_SUCCESSES, SUCCESS_SHARE_MIN * mainCount))
-    before.push(`only ${succeeded} of ${formatCount(mainCount, "operation")} succeeded before the final phase`);
+  if (hasWrite && !hasEarlierWrite) before.push("no write succeeded before the final phase");
+  else if (succeeded < Math.min(FEW_SUCCESSES, SUCCESS_SHARE_MIN * attempted))
+    before.push(`only ${succeeded} of ${formatCount(attempted, "operation")} succeeded before the final phase`);
   if (record.hasFinalReads) return { atEnd: reasons, before };
-  const unread = [...new Set(failed.slice(-LAST_ATTEMPTS).flatMap((op) => op.node ?? []))].sort();
+  // Failed final reads are repeated until kvtest gives up, so the last failures are theirs.
+  const unread = [...new Set(failed.slice(-20).flatMap((op) => op.node ?? []))].sort();
   const where = unread.length === 0 ? "" : ` on ${unread.join(", ")}`;
   const last = failed.at(-1);
   // A workload may read with another operation, such as taking a lock to see that it is free.
@@ -93,12 +135,6 @@ function listMissing(history: History, record: RunRecord): Record<"atEnd" | "bef
   return { atEnd: [...reasons, unfinished], before };
 }
 
-/** Long faults may let almost everything fail. That is no test only if the successes are also few. */
-const SUCCESS_SHARE_MIN = 0.05;
-const FEW_SUCCESSES = 50;
-
-/** Failed final reads are repeated until kvtest gives up, so the last failures are theirs. */
-const LAST_ATTEMPTS = 20;
 const ERROR_LENGTH_MAX = 120;
 
 function quoteError(failed: readonly Operation[]): string {
@@ -107,73 +143,50 @@ function quoteError(failed: readonly Operation[]): string {
   return `: ${formatCount(first[1], "operation")} ended with "${first[0].slice(0, ERROR_LENGTH_MAX)}"`;
 }
 
-/** Where only a leader accepts writes, it may hand over unnoticed, but not again and again without refusing or failing one. */
-const SMOOTH_TURNS_MIN = 3;
-/** It does not change this often between two faults. */
-const TURNS_MIN = 6;
-/** During other faults than kills, it may be deposed again and again. */
-const TURNS_IN_FAULT_MIN = 20;
-
-/** Which nodes work at the end of a run. A run continues its final phase until nothing is missing here. */
-export class Service {
-  readonly #serving: readonly string[];
-  /** Nodes that have served, and that have accepted a write, in the final phase. */
-  readonly #served = new Set<string>();
-  readonly #written = new Set<string>();
-  /** Nodes that have accepted a write before. */
-  readonly #writers = new Set<string>();
-  /** Without kills. */
-  #activeFaults = 0;
-  #lastWriter: string | null = null;
-  #turns = 0;
-  #hasSeveralWriters = false;
-  /** The nodes of the latest turns, since which there was no fault, and none of them refused a write or left it unanswered. */
-  #smoothTurns: string[] = [];
-
-  /** `serving`: as in `RunPlan`. */
-  constructor(serving: readonly string[]) {
-    this.#serving = serving;
+/** A trial counts as tested if one of its faults took effect. */
+function describeCoverage(history: History, record: RunRecord): Coverage {
+  const facts = summarizeFaults(history, []);
+  const [tested, idle]: [string[], Finding[]] = [[], []];
+  for (const { name, from, to } of record.trials) {
+    const own = facts.filter(({ index }) => index > from && index < to);
+    const isEffective = (kind: string | null) => own.some(({ f, effective }) => f === kind && effective !== false);
+    const kinds = [...new Set(own.map(({ f }) => f))];
+    const missed = kinds.filter((kind) => !isEffective(kind));
+    if (missed.length === 0 || missed.length < kinds.length) tested.push(name);
+    if (missed.length > 0)
+      idle.push({ what: kinds.length > 1 || name === "" ? missed.join(", ") : name, why: "no effect" });
   }
+  const byReason = new Map<string, string[]>();
+  for (const { what, why } of [...idle.filter(({ what }) => !tested.includes(what)), ...(record.untested ?? [])])
+    addTo(byReason, why, what);
+  return {
+    trials: [...countEach(tested)].map(([name, times]) => (times === 1 ? name : `${name} (${times} times)`)).join(", "),
+    readBack: describeReadBack(history, record),
+    untested: [...byReason].map(([why, all]) => `${[...new Set(all)].join(", ")} (${why})`).join("; "),
+  };
+}
 
-  /** Without a write in the main phase, the database was only tested after its faults and its load had ended. */
-  get hasEarlierWrite(): boolean {
-    return this.#writers.size > 0;
-  }
-
-  addFault({ f, phase }: { readonly f: string; readonly phase: "begin" | "end" }): void {
-    if (f !== "kill") this.#activeFaults += phase === "begin" ? 1 : -1;
-    this.#turns = 0;
-    this.#smoothTurns = [];
-  }
-
-  /** Adds a write that failed or whose outcome is unknown. A compare-and-set that found another value is an answer. */
-  addFailedWrite(node: string, error: string | null): void {
-    if (error?.startsWith("mismatch") !== true && this.#smoothTurns.includes(node)) this.#smoothTurns = [];
-  }
-
-  /** Adds a successful operation when it completes. */
-  add(node: string, isWrite: boolean, isFinal: boolean): void {
-    if (isFinal) this.#served.add(node);
-    if (!isWrite) return;
-    (isFinal ? this.#written : this.#writers).add(node);
-    if (!isFinal && node !== this.#lastWriter && !this.#hasSeveralWriters) {
-      const turnsMin = this.#activeFaults === 0 ? TURNS_MIN : TURNS_IN_FAULT_MIN;
-      this.#hasSeveralWriters = ++this.#turns >= turnsMin || this.#smoothTurns.push(node) >= SMOOTH_TURNS_MIN;
+/** Of a register only the last write can be read back. Other objects are read as a whole. */
+function describeReadBack(history: History, { finalFrom, operations }: RunRecord): string {
+  const columns = columnsOf(history);
+  const { count, type, f, names, key, invoked } = columns;
+  const [written, read] = [new Set<number>(), new Set<number>()];
+  let [writes, reads, hasRegisters] = [0, 0, true];
+  for (let row = 0; row < count; row++) {
+    const name = names[f[row]!]!;
+    if (type[row] !== OK || name === "dump") continue;
+    hasRegisters &&= ["read", "write", "cas"].includes(name);
+    if (invoked[row]! > (finalFrom ?? Infinity)) {
+      reads++;
+      if (written.has(key[row]!)) read.add(key[row]!);
+    } else if (effectsOfRow(columns, row, operations).writes) {
+      writes++;
+      written.add(key[row]!);
     }
-    this.#lastWriter = node;
   }
-
-  /**
-   * `silent`: nodes that should serve clients and have not. `readOnly`: nodes that accept no write any more, in a database
-   * whose nodes took turns at accepting them.
-   */
-  assess(): { readonly hasWrite: boolean; readonly silent: readonly string[]; readonly readOnly: readonly string[] } {
-    const isReadOnly = (node: string): boolean =>
-      this.#served.has(node) && this.#writers.has(node) && !this.#written.has(node);
-    return {
-      hasWrite: this.#written.size > 0,
-      silent: this.#serving.filter((node) => !this.#served.has(node)),
-      readOnly: this.#hasSeveralWriters ? this.#serving.filter(isReadOnly) : [],
-    };
-  }
+  const all = formatCount(writes, "acknowledged write");
+  if (reads === 0) return `none of ${all}, because the workload has no final reads`;
+  return hasRegisters
+    ? `the last of ${all} to each of ${formatCount(read.size, "key")}`
+    : `what ${all} left, in ${formatCount(reads, "final operation")}`;
 }

@@ -16,17 +16,19 @@ import {
   type WrittenValues,
 } from "./written.js";
 import { findDisappearedWrites } from "../staleness/lost.js";
-import { formatCount } from "../base/text.js";
+import { formatCount, formatList } from "../base/text.js";
 import { addTo } from "../base/lists.js";
 import { readRunRecord, type ReplicaWait } from "./run-record.js";
 
-/** For histories from other tools. Those of kvtest record how the run waited for the replicas. */
+/** Histories of kvtest record how the run waited for the replicas, and need only `isWeak`. */
 export interface ConvergenceOptions {
+  /** The database may order concurrent writes as it likes, so only a write whose node knew the remaining value is lost. Default: no. */
+  readonly isWeak?: boolean;
   /**
    * Replicas that differ count as diverged only if they were read at least this long after the last fault and write;
-   * otherwise the verdict is unknown. 0 assumes that the recorder of the history waited long enough.
+   * otherwise the verdict is unknown. The default, 0, assumes that the recorder of the history waited long enough.
    */
-  readonly timeoutMs: number;
+  readonly timeoutMs?: number;
   /** Number of replicas that hold each key. Default: every node holds every key. */
   readonly replicas?: number;
 }
@@ -39,8 +41,8 @@ const FINAL_KEYS_MAX = 100;
  * after the last disturbance count, that is after the end of the last fault and the completion of the last write that may
  * have happened. The final state of a replica is its latest ok dump.
  *
- * `invalid`: replicas read in the last round differ, an acknowledged write is on no replica and was not overwritten, or a
- * replica held a phantom value (never written, or only by writes that failed). `unknown`: no replica was dumped, some
+ * `invalid`: replicas read in the last round differ, or one held a phantom value (never written, or only by writes that
+ * failed). Lost writes are only counted; `checkDurability` judges them. `unknown`: no replica was dumped, some
  * could not be read, or replicas differ while a fault never ended. The order of siblings does not matter, and a key that
  * holds only null counts as absent.
  *
@@ -49,10 +51,7 @@ const FINAL_KEYS_MAX = 100;
  * agree. Keys changed by operations other than read, write and cas are compared between replicas, but not searched for
  * lost writes and phantom values.
  */
-export const checkConvergence = (
-  history: History,
-  options: ConvergenceOptions = { timeoutMs: 0 },
-): Verdict<ConvergenceDetails> => {
+export const checkConvergence = (history: History, options: ConvergenceOptions = {}): Verdict<ConvergenceDetails> => {
   const record = readRunRecord(history);
   const wait = record?.wait ?? null;
   const replicas = wait?.replicas ?? options.replicas;
@@ -63,13 +62,14 @@ export const checkConvergence = (
   const waitedMs = quietTimeMs(final.states, quiet);
   const settled =
     quiet.disturbance.openFaults.length === 0 &&
-    (record === null ? waitedMs >= options.timeoutMs : wait?.outcome === "stalled");
+    (record === null ? waitedMs >= (options.timeoutMs ?? 0) : wait?.outcome === "stalled");
   const differing = final.disagreements;
   // A replica that was not read, or is still catching up, may have a write that the others lack.
   const isAtRest = differing.length === 0 ? record === null || (wait !== null && wait.outcome !== "changing") : settled;
   const canLose = final.states.length > 0 && final.missing.length === 0 && isAtRest;
   const hasRegisters = written?.registers.some(({ key }) => key !== null && written.isKnown(key)) === true;
-  const lost = canLose && written !== null ? findLostWrites(final.states, written, replicas) : [];
+  const lost =
+    canLose && written !== null ? findLostWrites(final.states, written, { replicas, isWeak: options.isWeak }) : [];
   const findings: Findings = {
     quiet,
     final,
@@ -82,7 +82,7 @@ export const checkConvergence = (
     phantoms: written === null ? [] : findPhantomValues(quiet.dumps, written),
     agreement: findAgreement(quiet, replicas),
   };
-  const bad = (differing.length > 0 && settled) || findings.lost.length > 0 || findings.phantoms.length > 0;
+  const bad = (differing.length > 0 && settled) || findings.phantoms.length > 0;
   const open = !canLose || differing.length > 0 || (wait?.skipped.length ?? 0) > 0;
   const status: Validity = bad ? "invalid" : open ? "unknown" : "valid";
   return {
@@ -98,6 +98,27 @@ export const checkConvergence = (
     details: detailsOf(findings),
   };
 };
+
+/** `invalid` if an acknowledged write is on no replica and was not overwritten. `convergence`: the verdict of `checkConvergence`. */
+export function checkDurability(convergence: Verdict<unknown> | null): Verdict<null> {
+  // Of that checker, unless it has failed.
+  const { lost = [], lostCount = null, replicas = [] } = (convergence?.details ?? {}) as Partial<ConvergenceDetails>;
+  const verdict = { checker: "durable", witness: [], details: null };
+  const [first] = lost;
+  if (lostCount === null)
+    return {
+      ...verdict,
+      status: "unknown",
+      because: "The final state of the registers is not known on every replica.",
+    };
+  if (first === undefined)
+    return { ...verdict, status: "valid", because: "No acknowledged write is missing at the end." };
+  const because =
+    `${formatCount(lostCount, "acknowledged write")} ${lostCount === 1 ? "is" : "are"} lost: ${formatValue(first.value)}, ` +
+    `written to ${formatValue(first.key)} (#${first.invoked}), is on no replica and was not overwritten.`;
+  const witness = [...lost.map(({ invoked }) => invoked), ...replicas.map(({ dump }) => dump)].sort((a, b) => a - b);
+  return { ...verdict, status: "invalid", because, witness };
+}
 
 interface Final {
   /** One dump per replica whose state is known, sorted by node. */
@@ -227,23 +248,18 @@ const detailsOf = ({
   finalState: final.keys.slice(0, FINAL_KEYS_MAX).map((key) => tableRow(key, final.states)),
 });
 
-const collectWitness = ({ final, lost, phantoms, settled }: Findings): number[] =>
+const collectWitness = ({ final, phantoms, settled }: Findings): number[] =>
   eventsOf([
-    ...((settled && final.disagreements.length > 0) || lost.length > 0 ? final.states.map(({ op }) => op) : []),
-    ...lost.slice(0, FINDINGS_MAX).map(({ op }) => op),
+    ...(settled && final.disagreements.length > 0 ? final.states.map(({ op }) => op) : []),
     ...phantoms.slice(0, FINDINGS_MAX).map(({ dump }) => dump),
   ]);
 
-const describeAgreement = ({ final, agreement, disappeared, isLossMeasured }: Findings): string => {
+const describeAgreement = ({ final, agreement }: Findings): string => {
   const { states, keys } = final;
   const agree = states.length === 1 ? "The only replica was read" : `All ${states.length} replicas agree`;
   const afterMs = agreement.afterMs ?? 0;
-  return `${agree} on ${formatCount(keys.length, "key")}, ${afterMs.toFixed(0)} ms after the last fault and write${isLossMeasured ? "; no acknowledged write is missing at the end, no phantom values" : ""}.${disappeared === 0 ? "" : ` ${describeDisappeared(disappeared)}`}`;
+  return `${agree} on ${formatCount(keys.length, "key")}, ${afterMs.toFixed(0)} ms after the last fault and write.`;
 };
-
-const describeDisappeared = (count: number): string =>
-  `${formatCount(count, "acknowledged write")} disappeared in later reads, but ${count === 1 ? "was" : "were"} overwritten at the end: ` +
-  "lost, or hidden by stale reads.";
 
 const describeUnknown = ({ quiet, final, waitedMs, wait }: Findings): string => {
   if (quiet.dumps.length === 0) return "The state of no replica could be read, so convergence cannot be checked.";
@@ -255,11 +271,7 @@ const describeUnknown = ({ quiet, final, waitedMs, wait }: Findings): string => 
   }
   const waited = `kvtest waited ${formatSeconds(wait?.waitedMs ?? 0)}; ${ALLOW_MORE}`;
   if (wait?.outcome === "changing") return `The replicas were still changing. ${waited}`;
-  if (differ !== "" && wait?.outcome === "not-replicating") {
-    const behind = wait.behind.length === wait.nodes.length ? "every replica" : wait.behind.join(", ");
-    const why = wait.behind.length === 0 ? "no new write succeeded" : `no new write reached ${behind}`;
-    return `${differ}replication did not resume: ${why}. ${waited}`;
-  }
+  if (differ !== "" && wait?.outcome === "not-replicating") return `${differ}no new write succeeded. ${waited}`;
   if (differ !== "") return `${differ}they were read only ${waitedMs.toFixed(0)} ms after the last fault and write.`;
   if (final.missing.length > 0)
     return `The final state of ${final.missing.join(", ")} is unknown; the other replicas agree.`;
@@ -270,20 +282,12 @@ const describeUnknown = ({ quiet, final, waitedMs, wait }: Findings): string => 
 const ALLOW_MORE = 'to allow more, expect "converges within 2m".';
 const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
-const describeViolation = ({ final, waitedMs, settled, wait, lost, disappeared, phantoms }: Findings): string => {
+const describeViolation = ({ final, waitedMs, settled, wait, phantoms }: Findings): string => {
   const sentences: string[] = [];
   if (settled && final.disagreements.length > 0) {
     sentences.push(`${describeDisagreement(final)}, ${waitedMs.toFixed(0)} ms after the last fault and write.`);
-    if (wait !== null) sentences.push(describeStall(wait.waitedMs));
+    if (wait !== null) sentences.push(describeStall(wait));
   }
-  const lostWrite = lost[0];
-  if (lostWrite !== undefined) {
-    sentences.push(
-      `${disappeared > 0 ? "At least " : ""}${formatCount(lost.length, "acknowledged write")} ${lost.length === 1 ? "is" : "are"} lost: ${formatValue(lostWrite.value)}, ` +
-        `written to ${formatValue(lostWrite.key)} by client ${lostWrite.op.process} (#${lostWrite.invoked}), is on no replica and was not overwritten.`,
-    );
-  }
-  if (disappeared > 0) sentences.push(describeDisappeared(disappeared));
   const phantom = phantoms[0];
   if (phantom !== undefined) {
     const more = phantoms.length > 1 ? ` (and ${phantoms.length - 1} more)` : "";
@@ -295,8 +299,11 @@ const describeViolation = ({ final, waitedMs, settled, wait, lost, disappeared, 
 };
 
 /** Why replicas that differ count as diverged. */
-export const describeStall = (waitedMs: number): string =>
-  `New writes reached every replica, but this did not change in ${formatSeconds(waitedMs)}; ${ALLOW_MORE}`;
+export function describeStall({ behind, waitedMs }: ReplicaWait): string {
+  const what =
+    behind.length === 0 ? "New writes reached every replica" : `${formatList(behind)} also missed new writes`;
+  return `${what}, and this did not change in ${formatSeconds(waitedMs)}; ${ALLOW_MORE}`;
+}
 
 const describeDisagreement = ({ disagreements }: Final): string => {
   const [first] = disagreements;

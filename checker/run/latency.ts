@@ -5,20 +5,16 @@ import type { Latency, LatencyValue, LatencyWindow, TimeRange } from "./performa
 
 /** How an operation ended, as far as latency and availability are concerned. */
 export const SERVED = 0;
-/** Answered, but far slower than usual, and so was the operation before or after it. */
-export const SLOW = 1;
-/** Answered after a single long wait, for example for an election. */
-export const STALLED = 2;
-export const TIMED_OUT = 3;
+export const TIMED_OUT = 1;
 // The following have no latency: a quick no would only flatter it.
 /** The answer was no: a compare-and-set found another value. */
-export const REJECTED = 4;
+export const REJECTED = 2;
 /** A transaction lost a conflict. */
-export const ABORTED = 5;
+export const ABORTED = 3;
 /** It failed quickly, without being processed. */
-export const REFUSED = 6;
-/** It began during start-up or after the main phase, or had just begun when the history ended. */
-export const UNMEASURED = 7;
+export const REFUSED = 4;
+/** It began during start-up or after the time of a trial, or had just begun when the history ended. */
+export const UNMEASURED = 5;
 
 /** One entry per operation, in order of invocation. The report's page has the same columns. */
 export interface LatencyColumns {
@@ -34,8 +30,8 @@ export interface LatencyColumns {
  * Nearest-rank percentiles of the operations in `rows`; null if none succeeded or timed out.
  *
  * A timeout is at least as slow as the time that it took. Measuring only what was sent would hide a stuck client behind
- * one sample (coordinated omission; Tene, "How NOT to Measure Latency", 2015). So each operation that a timeout or a slow
- * one blocked counts as equally slow, and those behind a stall count with the rest of that stall.
+ * one sample (coordinated omission; Tene, "How NOT to Measure Latency", 2015). So each operation that a timeout blocked
+ * counts as equally slow.
  */
 export function measureLatency(columns: LatencyColumns, rows: Iterable<number>): Latency | null {
   const { startMs, endMs, result, blocked } = columns;
@@ -47,9 +43,9 @@ export function measureLatency(columns: LatencyColumns, rows: Iterable<number>):
     const ms = endMs[row]! - startMs[row]!;
     samples++;
     values.push(ms);
-    if (ended === TIMED_OUT) shortestTimeout = Math.min(shortestTimeout, ms);
-    const behind = ended === TIMED_OUT || ended === SLOW || ended === STALLED ? blocked[row]! : 0;
-    for (let i = 1; i <= behind; i++) values.push(ended === STALLED ? (ms * i) / (behind + 1) : ms);
+    if (ended !== TIMED_OUT) continue;
+    shortestTimeout = Math.min(shortestTimeout, ms);
+    for (let i = 0; i < blocked[row]!; i++) values.push(ms);
   }
   if (samples === 0) return null;
   const ascending = Float64Array.from(values).sort();

@@ -26,8 +26,16 @@ export type Latency = {
   readonly samples: number;
 } & { readonly [name in "p50" | "p95" | "p99" | "max" | "mean"]: LatencyValue };
 
-/** Of one kind of operation, in the whole main phase or in some periods of it. */
-export interface Figures {
+/** The two figures of service, for one kind of operation. */
+export interface Service {
+  /** The share of the due operations that succeeded, 0..1, without the rejected ones. Null: the history has no due times. */
+  readonly availability: number | null;
+  /** The longest gap between successes, while operations waited. */
+  readonly longestOutageMs: number | null;
+}
+
+/** Of one kind of operation, in all trials or in some periods of them. */
+export interface Figures extends Service {
   /** The length of the periods. Null, like all times: the history has no times. */
   readonly durationMs: number | null;
   /** Operations that were in progress during the periods, by outcome. */
@@ -41,20 +49,18 @@ export interface Figures {
   /** Operations per second that succeeded within the periods. */
   readonly throughput: number | null;
   readonly latency: Latency | null;
-  /** The share of the time in which a client was served, 0..1: the mean over the clients. */
-  readonly availability: number | null;
-  /** Time in which no client was served: the sum of the outages, and the longest one. */
-  readonly unavailableMs: number | null;
-  readonly longestOutageMs: number | null;
 }
 
 /** Of the operations that were sent to one node, or by the clients in one data centre. */
-export interface PlaceFigures {
+export interface PlaceFigures extends Service {
   readonly name: string;
-  /** For a node: from the first request that it got to the last. */
-  readonly durationMs: number;
-  readonly availability: number | null;
   readonly latency: Latency | null;
+}
+
+/** During the faults of a trial, if it has any. An outage counts until it ends. */
+export interface TrialFigures extends Service {
+  readonly name: string;
+  readonly nodes: readonly PlaceFigures[];
 }
 
 /** The operations that began in a window of time. */
@@ -62,13 +68,14 @@ export interface LatencyWindow extends TimeRange {
   readonly latency: Latency;
 }
 
-/** Of the reads or of the writes, in the whole main phase. */
+/** Of the reads or of the writes, in all trials. */
 export interface KindFigures extends Figures {
   /** Null: there was no such time. */
   readonly duringFaults: Figures | null;
   readonly outsideFaults: Figures | null;
-  /** Periods of at least 200 ms in which no client was served. */
+  /** The gaps in which operations failed, if they are long enough to see on a timeline of the run. */
   readonly outages: readonly TimeRange[];
+  readonly trials: readonly TrialFigures[];
   readonly nodes: readonly PlaceFigures[];
   readonly datacenters: readonly PlaceFigures[];
   /** Up to 60 windows of equal length. Those without a latency are left out. */
@@ -76,9 +83,9 @@ export interface KindFigures extends Figures {
 }
 
 export interface FaultImpact {
-  /** The outages that overlap the fault, from its beginning until they end or the next fault begins. */
+  /** The longest gap that overlaps the fault, from its beginning until it ends or the next fault begins. */
   readonly outageMs: number;
-  /** From the end of the fault until every client was served again. Null: not before the main phase ended. */
+  /** From the end of the fault until every client was served again. Null: some never was. */
   readonly recoveryMs: number | null;
   /** Another fault was active before that. `recoveryMs` is only the time until then. */
   readonly isCut?: true;
@@ -93,7 +100,7 @@ export interface FaultFigures extends TimeRange, ByKind<FaultImpact> {
 
 /** The result of `measurePerformance`. */
 export interface PerformanceDetails extends ByKind<KindFigures> {
-  /** The main phase, from its first operation or the end of start-up. */
+  /** From the first operation, or the end of start-up, until the time of the last trial is over. */
   readonly span: TimeRange | null;
   /** In the order of their beginnings. */
   readonly faults: readonly FaultFigures[];

@@ -1,14 +1,13 @@
-/** Measures latency, throughput and availability of a history. Terminal, report, limits and sweeps all use this. */
+/** Measures latency, throughput and service in a history. Terminal, report, limits and sweeps all use this. */
 
-import { addTo, countWhile } from "../base/lists.js";
+import { addTo, countBelow, countWhile } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import type { History } from "../history/operation.js";
 import { columnsOf, OK, TYPES } from "../history/operation-columns.js";
-import { sortNumbers } from "../quantile.js";
 import type { Verdict } from "../verdict.js";
-import { faultIntervals } from "./fault-times.js";
-import { measureLatency, measureWindows, REJECTED, UNMEASURED } from "./latency.js";
-import { findOutages, intersectRanges, lengthOf, mergeRanges, type OutageBounds, sumLengths } from "./outages.js";
+import { faultIntervals, mergeIntervals } from "./fault-times.js";
+import { findGaps, type Gap, intersectRanges, lengthOf } from "./gaps.js";
+import { measureLatency, measureWindows, SERVED, UNMEASURED } from "./latency.js";
 import type {
   FaultFigures,
   FaultImpact,
@@ -17,11 +16,13 @@ import type {
   OperationKind,
   PerformanceDetails,
   PlaceFigures,
+  Service,
   TimeRange,
+  TrialFigures,
 } from "./performance-details.js";
 import { describePerformance } from "./performance-text.js";
-import { readRunRecord } from "./run-record.js";
-import { classifyOperations, errorName, groupByClient, OUTAGE_MIN_MS, type Samples } from "./samples.js";
+import { listTrials, readRunRecord, type RecordedTrial } from "./run-record.js";
+import { classifyOperations, errorName, type Samples } from "./samples.js";
 
 const WINDOWS = 60;
 
@@ -32,8 +33,8 @@ export const checkPerformance = (history: History): Verdict<PerformanceDetails> 
 };
 
 /**
- * Measures reads and writes separately, without `dump` operations and the final phase of a run, which belong to the
- * harness. README.md defines the figures.
+ * Measures reads and writes separately, without the operations with which kvtest inspects the database after a
+ * trial. README.md defines the figures.
  *
  * @example
  * const { write } = measurePerformance(history);
@@ -62,19 +63,21 @@ export function selectOperations(history: History, kind: OperationKind, f?: stri
   const columns = columnsOf(history);
   const all = classifyOperations(history).rows[kind];
   const rows = f === undefined ? all : all.filter((row) => columns.names[columns.f[row]!] === f);
-  return rows.length === 0 ? null : new Selection(history, kind, rows);
+  return rows.length === 0 ? null : new Selection(history, kind, f, rows);
 }
 
 /** `during`: a kind of fault, "faults" for any, or "calm" for the time outside them. Ascending and disjoint. */
 function findPeriods(history: History, during: string): readonly TimeRange[] {
-  const { span } = classifyOperations(history);
+  const { span, periods } = classifyOperations(history);
   if (span === null) return [];
-  const faults = mergeRanges(listFaults(history).filter(({ f }) => [f, "faults", "calm"].includes(during)));
+  const chosen = listFaults(history).filter(({ f }) => [f, "faults", "calm"].includes(during));
+  const merged = mergeIntervals(chosen.map(({ fromMs, toMs }) => ({ from: fromMs, to: toMs })));
+  const faults = merged.map(({ from, to }) => ({ fromMs: from, toMs: to }));
   const between = [...faults, null].map((next, i) => ({
     fromMs: faults[i - 1]?.toMs ?? span.fromMs,
     toMs: next?.fromMs ?? span.toMs,
   }));
-  return intersectRanges(during === "calm" ? between : faults, [span]);
+  return intersectRanges(during === "calm" ? between : faults, periods);
 }
 
 type FaultTime = Omit<FaultFigures, OperationKind>;
@@ -88,44 +91,45 @@ const listFaults = memoize((history: History): readonly FaultTime[] => {
     .sort((a, b) => a.fromMs - b.fromMs || begins.get(a.id)!.index - begins.get(b.id)!.index);
 });
 
-/** Some operations of one kind, and their outages. */
+/** Gaps are listed for the timeline if they are this share of the run. */
+const VISIBLE_SHARE = 0.01;
+
+/** Some operations of one kind, and the gaps between their successes. */
 class Selection {
   readonly #history: History;
   readonly #samples: Samples;
   readonly #kind: OperationKind;
   readonly #rows: readonly number[];
-  /** Null: the history has no times. */
-  readonly #bounds: OutageBounds | null;
-  /** Periods in which no client was served, however short. */
-  readonly #gaps: readonly TimeRange[];
-  readonly #outages: readonly TimeRange[];
-  /** By client. They include `#outages`, which a client misses if it sends nothing meanwhile. */
-  readonly #clientOutages = new Map<number, readonly TimeRange[]>();
+  readonly #isOwn: (row: number) => boolean;
+  /** By trial, until its clients stopped: the operations of the selection, and others that kept them from being sent. */
+  readonly #trials: readonly { readonly trial: RecordedTrial; readonly rows: readonly number[] }[];
+  readonly #gaps: readonly Gap[];
+  #clientGaps: readonly Gap[] | null = null;
 
-  constructor(history: History, kind: OperationKind, rows: readonly number[]) {
+  constructor(history: History, kind: OperationKind, f: string | undefined, rows: readonly number[]) {
     const samples = classifyOperations(history);
-    const faults = listFaults(history);
-    const bounds = samples.span && {
-      span: samples.span,
-      faultBegins: sortNumbers(faults.map(({ fromMs }) => fromMs)),
-      faultEnds: sortNumbers(faults.map(({ toMs }) => toMs)),
-    };
+    const columns = columnsOf(history);
     this.#history = history;
     this.#samples = samples;
     this.#kind = kind;
     this.#rows = rows;
-    this.#bounds = bounds;
-    this.#gaps = bounds === null ? [] : findOutages(samples, rows, bounds);
-    this.#outages = this.#gaps.filter((gap) => lengthOf(gap) >= OUTAGE_MIN_MS);
-    if (bounds === null) return;
-    for (const [client, own] of groupByClient(samples.client, rows))
-      this.#clientOutages.set(client, mergeRanges([...findOutages(samples, own, bounds), ...this.#outages]));
+    const isOwn = samples.isWrite.map((writes, row) => {
+      const name = columns.names[columns.f[row]!];
+      return Number((writes === 1) === (kind === "write") && name === (f ?? name) && name !== "dump");
+    });
+    this.#isOwn = (row) => isOwn[row] === 1;
+    this.#trials = listTrials(history).map((trial) => {
+      const [from, to] = [countBelow(columns.invoked, trial.from), countBelow(columns.invoked, trial.stopped)];
+      const all = Array.from({ length: to - from }, (_, i) => from + i);
+      return { trial, rows: all.filter((row) => isOwn[row] === 1 || (samples.unsent?.[kind][row] ?? 0) > 0) };
+    });
+    this.#gaps = this.#trials.flatMap((one) => this.#findGaps(one.rows));
   }
 
-  /** In the main phase, or in the periods of `findPeriods`. Null if there is no such period. */
+  /** In all trials, or in the periods of `findPeriods`. Null if there is no such period. */
   measure(during: string | null): Figures | null {
-    const { span, rows: all, startMs, endMs, isRejected, unsent } = this.#samples;
-    const periods = during === null ? (span === null ? [] : [span]) : findPeriods(this.#history, during);
+    const { span, endMs, isRejected, result, unsent } = this.#samples;
+    const periods = during === null ? this.#samples.periods : findPeriods(this.#history, during);
     if (during !== null && periods.length === 0) return null;
     const faults = during === "calm" ? findPeriods(this.#history, "faults") : periods;
     const isIn = (row: number): boolean => during === null || this.#overlaps(row, faults) !== (during === "calm");
@@ -133,110 +137,132 @@ class Selection {
     const { type } = columnsOf(this.#history);
     const counts = { ok: 0, fail: 0, info: 0 };
     for (const row of rows) counts[TYPES[type[row]!]!]++;
-    const durationMs = sumLengths(periods);
-    const blockers = [...all.read, ...all.write].filter((row) => isIn(row) && startMs[row]! >= (span?.fromMs ?? 0));
+    const durationMs = periods.reduce((ms, period) => ms + lengthOf(period), 0);
+    const involved = this.#trials.flatMap((one) => one.rows.filter((row) => result[row] !== UNMEASURED && isIn(row)));
     const done = this.#rows.filter((row) => type[row] === OK && overlapsAny(periods, endMs[row]!, endMs[row]!));
-    const outages = intersectRanges(this.#outages, periods);
-    const isKnown = span !== null && (outages.length > 0 || this.#showsService(rows));
     return {
       durationMs: span === null ? null : durationMs,
       ...counts,
       rejected: rows.filter((row) => isRejected[row] === 1).length,
-      unsent: unsent && blockers.reduce((sum, row) => sum + unsent[this.#kind][row]!, 0),
+      unsent: unsent && involved.reduce((sum, row) => sum + unsent[this.#kind][row]!, 0),
       throughput: span === null ? null : (1000 * done.length) / durationMs,
       latency: span === null ? null : measureLatency(this.#samples, rows),
-      availability: isKnown ? measureAvailability([...this.#clientOutages.values()], periods) : null,
-      unavailableMs: isKnown ? sumLengths(outages) : null,
-      longestOutageMs: isKnown
-        ? intersectRanges(this.#gaps, periods).reduce((ms, gap) => Math.max(ms, lengthOf(gap)), 0)
-        : null,
+      ...this.#measureService(involved, during === null ? this.#gaps : intersectRanges(this.#gaps, periods)),
     };
   }
 
   measureAll(): KindFigures {
-    const { span } = this.#samples;
+    const { span, client } = this.#samples;
     const duringFaults = this.measure("faults");
+    const visibleMs = span === null ? Infinity : VISIBLE_SHARE * lengthOf(span);
+    const places = readRunRecord(this.#history)?.load?.datacenters ?? [];
+    const byTrial = this.#trials.map(({ rows }) => rows);
     return {
       ...this.measure(null)!,
       duringFaults,
       outsideFaults: duringFaults && this.measure("calm"),
-      outages: this.#outages,
-      nodes: this.#measureNodes(),
-      datacenters: this.#measureDatacenters(),
+      outages: this.#gaps.flatMap(({ fromMs, toMs, hasFailure }) =>
+        hasFailure && toMs - fromMs >= visibleMs ? { fromMs, toMs } : [],
+      ),
+      trials: this.#trials.flatMap(({ trial, rows }) => (trial.name === "" ? [] : this.#measureTrial(trial, rows))),
+      nodes: this.#measurePlaces(byTrial, this.#nameNode),
+      datacenters: this.#measurePlaces(byTrial, (row) => places[client[row]!]).toSorted(
+        (a, b) => places.indexOf(a.name) - places.indexOf(b.name),
+      ),
       windows: span === null ? [] : measureWindows(this.#samples, this.#rows, { ...span, count: WINDOWS }),
     };
   }
 
   measureFault(fault: TimeRange): FaultImpact | null {
-    const { span } = this.#samples;
+    const { span, client } = this.#samples;
     if (span === null) return null;
-    const nextMs = listFaults(this.#history).find(
-      ({ fromMs }) => fromMs >= fault.toMs && fromMs > fault.fromMs,
-    )?.fromMs;
-    const own = [{ fromMs: fault.fromMs, toMs: nextMs ?? span.toMs }];
+    const faults = listFaults(this.#history);
     const isOverlapping = ({ fromMs, toMs }: TimeRange): boolean => fromMs <= fault.toMs && toMs > fault.fromMs;
-    const endsMs = [...this.#clientOutages.values()].flatMap((all) => all.findLast(isOverlapping)?.toMs ?? []);
-    if (endsMs.length === 0 && !this.#rows.some((row) => this.#overlaps(row, [fault]))) return null;
-    const servedMs = endsMs.reduce((latest, ms) => Math.max(latest, ms), 0);
-    const outageMs = sumLengths(intersectRanges(this.#outages.filter(isOverlapping), own));
-    const later = listFaults(this.#history).find(({ toMs }) => toMs > fault.toMs);
-    const calmUntilMs = Math.max(fault.toMs, later?.fromMs ?? span.toMs);
+    const gaps = this.#gaps.filter(isOverlapping);
+    if (gaps.length === 0) return null;
+    const nextMs = faults.find(({ fromMs }) => fromMs >= fault.toMs && fromMs > fault.fromMs)?.fromMs ?? Infinity;
+    const outageMs = findLongest(intersectRanges(gaps, [{ fromMs: fault.fromMs, toMs: nextMs }]));
+    this.#clientGaps ??= this.#trials.flatMap(({ rows }) =>
+      [...groupRows(rows, (row) => client[row]).values()].flatMap((own) => this.#findGaps(own)),
+    );
+    // A client that is not asked again before the clients stop shows no recovery, but the others do.
+    const waiting = [...gaps, ...this.#clientGaps.filter((gap) => !gap.isOpen && isOverlapping(gap))];
+    const servedMs = waiting.reduce((ms, { toMs }) => Math.max(ms, toMs), fault.toMs);
+    const calmUntilMs = Math.max(fault.toMs, faults.find(({ toMs }) => toMs > fault.toMs)?.fromMs ?? Infinity);
     if (servedMs > calmUntilMs) return { outageMs, recoveryMs: calmUntilMs - fault.toMs, isCut: true };
-    return { outageMs, recoveryMs: servedMs >= span.toMs ? null : Math.max(0, servedMs - fault.toMs) };
+    return { outageMs, recoveryMs: gaps.some(({ isOpen }) => isOpen) ? null : servedMs - fault.toMs };
   }
 
-  #measureNodes(): readonly PlaceFigures[] {
+  #measureTrial(trial: RecordedTrial, rows: readonly number[]): TrialFigures {
+    const faults = intersectRanges(findPeriods(this.#history, "faults"), [trial]);
+    const counts = (row: number): boolean => faults.length === 0 || this.#overlaps(row, faults);
+    const nodes = this.#measurePlaces([rows], this.#nameNode, counts);
+    return { name: trial.name, ...this.#measureService(rows.filter(counts), this.#findGaps(rows)), nodes };
+  }
+
+  readonly #nameNode = (row: number): string | undefined => {
     const { node, nodes } = columnsOf(this.#history);
-    const { startMs, endMs } = this.#samples;
-    const bounds = this.#bounds;
-    if (bounds === null) return [];
-    const groups = new Map<string, number[]>();
-    for (const row of this.#rows) if ((node[row] ?? -1) >= 0) addTo(groups, nodes[node[row]!]!, row);
-    return [...groups]
-      .sort(([a], [b]) => a.length - b.length || (a < b ? -1 : 1))
-      .flatMap(([name, rows]) => {
-        // Clients stop asking a node that has failed or is no longer the leader.
-        const asked = { fromMs: startMs[rows[0]!]!, toMs: rows.reduce((ms, row) => Math.max(ms, endMs[row]!), 0) };
-        return intersectRanges([asked], [bounds.span]).map((span) =>
-          this.#measurePlace(name, rows, [findOutages(this.#samples, rows, { ...bounds, span })], span),
-        );
+    return nodes[node[row] ?? -1];
+  };
+
+  /** `counts`: whether an operation counts for the share and the latency. */
+  #measurePlaces(
+    byTrial: readonly (readonly number[])[],
+    placeOf: (row: number) => string | undefined,
+    counts = (_: number) => true,
+  ): readonly PlaceFigures[] {
+    const groups = byTrial.map((rows) => groupRows(rows, placeOf));
+    const names = this.#samples.span === null ? [] : [...new Set(groups.flatMap((group) => [...group.keys()]))];
+    return names
+      .sort((a, b) => a.localeCompare(b, "en", { numeric: true }))
+      .map((name) => {
+        const own = groups.map((group) => group.get(name) ?? []);
+        const rows = own.flat().filter(counts);
+        const gaps = own.flatMap((some) => this.#findGaps(some));
+        const latency = measureLatency(this.#samples, rows.filter(this.#isOwn));
+        return { name, ...this.#measureService(rows, gaps), latency };
       });
   }
 
-  #measureDatacenters(): readonly PlaceFigures[] {
-    const { span, client } = this.#samples;
-    const places = readRunRecord(this.#history)?.load?.datacenters ?? [];
-    return [...new Set(places)].flatMap((name) => {
-      const rows = this.#rows.filter((row) => places[client[row]!] === name);
-      const outages = [...this.#clientOutages].flatMap(([own, all]) => (places[own] === name ? [all] : []));
-      return span === null || rows.length === 0 ? [] : this.#measurePlace(name, rows, outages, span);
-    });
+  #measureService(rows: readonly number[], gaps: readonly TimeRange[]): Service {
+    const { span, result, isRejected, unsent, startMs } = this.#samples;
+    const unpaced = this.#trials.flatMap(({ trial }) => (trial.isFullSpeed ? trial : []));
+    let [served, due] = [0, 0];
+    for (const row of unsent === null ? [] : rows) {
+      if (result[row] === UNMEASURED || overlapsAny(unpaced, startMs[row]!, startMs[row]!)) continue;
+      due += unsent![this.#kind][row]! + Number(this.#isOwn(row) && isRejected[row] === 0);
+      served += Number(this.#isOwn(row) && result[row] === SERVED);
+    }
+    return {
+      availability: due === 0 ? null : served / due,
+      longestOutageMs: span === null || gaps.length === 0 ? null : findLongest(gaps),
+    };
   }
 
-  #measurePlace(name: string, rows: number[], outages: (readonly TimeRange[])[], span: TimeRange): PlaceFigures {
-    const availability = this.#showsService(rows) ? measureAvailability(outages, [span]) : null;
-    return { name, durationMs: lengthOf(span), availability, latency: measureLatency(this.#samples, rows) };
+  /** Without start-up. */
+  #findGaps(rows: readonly number[]): readonly Gap[] {
+    const beginMs = this.#samples.span?.fromMs ?? Infinity;
+    return findGaps(this.#samples, rows, this.#isOwn).flatMap((gap) =>
+      gap.fromMs >= beginMs ? gap : gap.toMs > beginMs ? { ...gap, fromMs: beginMs } : [],
+    );
   }
 
   #overlaps(row: number, periods: readonly TimeRange[]): boolean {
     return overlapsAny(periods, this.#samples.startMs[row]!, this.#samples.endMs[row]!);
   }
+}
 
-  /** A node can reject a compare-and-set without being able to write. */
-  #showsService(rows: readonly number[]): boolean {
-    const { result } = this.#samples;
-    return rows.some((row) => result[row] !== REJECTED && result[row] !== UNMEASURED);
-  }
+const findLongest = (ranges: readonly TimeRange[]): number =>
+  ranges.reduce((ms, one) => Math.max(ms, lengthOf(one)), 0);
+
+function groupRows<Key>(rows: readonly number[], keyOf: (row: number) => Key | undefined): Map<Key, number[]> {
+  const groups = new Map<Key, number[]>();
+  for (const row of rows) if (keyOf(row) !== undefined) addTo(groups, keyOf(row)!, row);
+  return groups;
 }
 
 const overlapsAny = (periods: readonly TimeRange[], fromMs: number, toMs: number): boolean =>
   (periods[countWhile(periods.length, (i) => periods[i]!.toMs < fromMs)]?.fromMs ?? Number.POSITIVE_INFINITY) <= toMs;
-
-/** User-uptime (Hauer et al., "Meaningful Availability", NSDI 2020, section 4). `outages`: those of each client. */
-function measureAvailability(outages: readonly (readonly TimeRange[])[], periods: readonly TimeRange[]): number {
-  const shares = outages.map((own) => sumLengths(intersectRanges(own, periods)) / sumLengths(periods));
-  return 1 - shares.reduce((sum, share) => sum + share, 0) / shares.length;
-}
 
 /** Error names come from the database and are unbounded, so further names are counted together. */
 const ERROR_NAMES_MAX = 100;

@@ -5,7 +5,7 @@ import type { FaultEvent, Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf, FAIL, NEVER } from "../history/operation-columns.js";
 import { isArray } from "../base/json.js";
-import { readRunRecord } from "./run-record.js";
+import { listTrials, readRunRecord } from "./run-record.js";
 import { effectsOfRow } from "./vacuity.js";
 
 /** The values that one replica held for one key: never empty, sorted, distinct. */
@@ -30,7 +30,7 @@ interface Disturbance {
   readonly index: number;
   /** In ns since the start of the run. */
   readonly time: number;
-  /** The same without the writes of the final phase, which only show that the database still works. */
+  /** The same without the writes after the last trial, which only show that the database still works. */
   readonly mainTime: number;
   /** Faults that never ended. */
   readonly openFaults: readonly FaultEvent[];
@@ -93,7 +93,7 @@ const findLastDisturbance = (history: History): Disturbance => {
   const { count, f, names, type, invoked, completed, invokedTime, completedTime } = columnsOf(history);
   let index = -1;
   let [time, mainTime] = [0, 0];
-  const finalFrom = readRunRecord(history)?.finalFrom ?? Number.POSITIVE_INFINITY;
+  const finalFrom = listTrials(history).at(-1)!.reverted;
   const at = (otherIndex: number, otherTime: number): void => {
     if (otherIndex < finalFrom) mainTime = Math.max(mainTime, otherTime);
     if (otherIndex <= index) return;

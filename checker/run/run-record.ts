@@ -3,7 +3,8 @@
 import { isArray, isObject, type Json } from "../base/json.js";
 import { countBelow } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
-import type { History, Operation } from "../history/operation.js";
+import type { RunEvent } from "../history/event.js";
+import type { History } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
 
 /** The values of run events, by their `f`. */
@@ -11,7 +12,14 @@ export type RunEventValues = {
   readonly start: RunPlan;
   readonly exit: NodeExit;
   readonly unsent: readonly UnsentEntry[];
-  /** All faults have ended. What follows is the final phase. Null: the leader was not watched. */
+  /** A trial begins. `isFullSpeed`: no operation is due in it. */
+  readonly trial: { readonly name: string; readonly isFullSpeed?: true };
+  /** Its time is over and its faults are reverted. The clients go on until the database serves them again. */
+  readonly reverted: null;
+  readonly unrecovered: LostService;
+  /** The clients have stopped, and keys are read back. */
+  readonly "read-back": null;
+  /** The last trial has ended. What follows is the final phase. Null: the leader was not watched. */
   readonly final: { readonly leaderChanges: number } | null;
   /** Every final read has succeeded. */
   readonly "final-reads": null;
@@ -24,10 +32,8 @@ export type RunPlan = {
   readonly faults: readonly string[];
   /** Nodes that must each serve clients. Empty: any node will do, for example the current leader. */
   readonly serving: readonly string[];
-  /** Faults need no effect, because the nodes may not talk to each other at all. */
-  readonly allowIdleFaults: boolean;
-  /** Not each kind of fault needs an effect, but one does. Absent: no. */
-  readonly allowIdleKinds?: boolean;
+  /** Kinds of faults that nobody asked for by name, or that the nodes need not notice. They need no effect. */
+  readonly optional: readonly string[];
   /** For a workload of the user: which operations are reads and which are writes. Absent: their names tell. */
   readonly operations?: { readonly [f: string]: Json };
   /** Whether kvtest would notice that a node exits. */
@@ -35,10 +41,10 @@ export type RunPlan = {
   readonly load?: Load;
 } & DataCoverage;
 
-/** A kind of data, such as "deletes" or the name of a shape, and what was found out about it. */
+/** A trial or a kind of data, such as "deletes" or the name of a shape, and what was found out about it. */
 export type Finding = { readonly what: string; readonly why: string };
 
-/** Which data an external database gets. */
+/** Which data an external database gets, and what the run leaves out. */
 export type DataCoverage = {
   /** The names of the shapes in use; see `../shapes.ts`. */
   readonly shapes?: readonly string[];
@@ -46,6 +52,28 @@ export type DataCoverage = {
   /** The shapes that the database accepted before the run, and did not return as they were. */
   readonly changed?: readonly Finding[];
 };
+
+/** What the database served before a trial, and no longer did after it. */
+export type LostService = {
+  /** Such as `n2 serves no write ("crash: HTTP 503")`. */
+  readonly lost: readonly string[];
+  readonly waitedMs: number;
+  /** For how much of that time kvtest's own timers were overdue. */
+  readonly lateMs: number;
+};
+
+/** The event indexes and times (ms) at which a trial began and its faults had been reverted. */
+export interface RecordedTrial {
+  readonly name: string;
+  readonly isFullSpeed: boolean;
+  readonly from: number;
+  readonly reverted: number;
+  /** The event after which its clients had stopped, and the one that ends its read-back. Infinite: the history stops before. */
+  readonly stopped: number;
+  readonly to: number;
+  readonly fromMs: number;
+  readonly toMs: number;
+}
 
 /** What the clients are asked to do in the main phase. */
 export type Load = {
@@ -74,8 +102,8 @@ export type NodeExit = {
 };
 
 /**
- * How the wait for the replicas ended. agreed: they are equal. stalled: a new write reached all of them, and nothing else
- * changed for `waitedMs`. not-replicating: no new write reached `behind`. changing: they never came to rest.
+ * How the wait for the replicas ended. agreed: they are equal. stalled: new writes were acknowledged, and nothing else changed
+ * for `waitedMs`; those in `behind` did not get all of them. not-replicating: no new write succeeded. changing: they never rested.
  */
 const WAIT_OUTCOMES = ["agreed", "stalled", "not-replicating", "changing"] as const;
 
@@ -94,6 +122,9 @@ export type ReplicaWait = {
 
 export interface RunRecord extends RunPlan {
   readonly exits: readonly (NodeExit & { readonly index: number; readonly time: number })[];
+  /** At least one: a history that records none is one trial. */
+  readonly trials: readonly RecordedTrial[];
+  readonly unrecovered: (LostService & { readonly index: number }) | null;
   /** Index of the event that begins the final phase; null: the run did not get there. */
   readonly finalFrom: number | null;
   readonly hasFinalReads: boolean;
@@ -108,14 +139,15 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
   const last = (f: keyof RunEventValues) => run.findLast((event) => event.f === f);
   const plan = fieldsOf(last("start")?.value);
   const { operations = null } = plan;
+  const unrecovered = last("unrecovered");
+  const { lost, waitedMs, lateMs } = fieldsOf(unrecovered?.value);
   const wait = fieldsOf(last("replicas")?.value);
   const outcome = WAIT_OUTCOMES.find((one) => one === wait["outcome"]);
   const { interrupted } = fieldsOf(last("end")?.value);
   return {
     faults: textsOf(plan["faults"]),
     serving: textsOf(plan["serving"]),
-    allowIdleFaults: plan["allowIdleFaults"] === true,
-    ...(plan["allowIdleKinds"] === true && { allowIdleKinds: true }),
+    optional: textsOf(plan["optional"]),
     ...(isObject(operations) && { operations }),
     seesExits: plan["seesExits"] === true,
     load: parseLoad(plan["load"]),
@@ -123,6 +155,10 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     untested: parseFindings(plan["untested"]),
     changed: parseFindings(plan["changed"]),
     exits: run.filter(({ f }) => f === "exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
+    trials: parseTrials(run),
+    unrecovered: unrecovered
+      ? { index: unrecovered.index, lost: textsOf(lost), waitedMs: toMs(waitedMs), lateMs: toMs(lateMs) }
+      : null,
     finalFrom: last("final")?.index ?? null,
     hasFinalReads: last("final-reads") !== undefined,
     wait:
@@ -130,7 +166,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
         ? null
         : {
             outcome,
-            waitedMs: typeof wait["waitedMs"] === "number" ? wait["waitedMs"] : 0,
+            waitedMs: toMs(wait["waitedMs"]),
             nodes: textsOf(wait["nodes"]),
             skipped: textsOf(wait["skipped"]),
             behind: textsOf(wait["behind"]),
@@ -145,6 +181,33 @@ const parseFindings = (value: Json = null): readonly Finding[] =>
   (isArray(value) ? value.map(fieldsOf) : []).flatMap(({ what, why }) =>
     typeof what === "string" && typeof why === "string" ? { what, why } : [],
   );
+
+function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
+  const starts = run.flatMap(({ f }, i) => (f === "trial" ? i : []));
+  return (starts.length === 0 ? [-1] : starts).map((start, i) => {
+    const [begin, next] = [run[start], run[starts[i + 1] ?? run.length]];
+    const own = run.slice(start + 1, starts[i + 1]);
+    const stop = own.find(({ f }) => f === "read-back" || f === "final") ?? next;
+    const end = own.find(({ f }) => f === "reverted") ?? stop;
+    const { name, isFullSpeed } = fieldsOf(begin?.value);
+    return {
+      name: typeof name === "string" ? name : "",
+      isFullSpeed: isFullSpeed === true,
+      from: begin?.index ?? -1,
+      reverted: end?.index ?? Infinity,
+      stopped: stop?.index ?? Infinity,
+      to: next?.index ?? Infinity,
+      fromMs: (begin?.time ?? 0) / 1e6,
+      toMs: (end?.time ?? Infinity) / 1e6,
+    };
+  });
+}
+
+/** A history of another tool is one trial. */
+export const listTrials = (history: History): readonly RecordedTrial[] =>
+  readRunRecord(history)?.trials ?? parseTrials([]);
+
+const toMs = (value: Json | undefined): number => (typeof value === "number" ? value : 0);
 
 function parseLoad(value: Json | undefined): Load | undefined {
   const { clients, timeLimitMs, rate, datacenters } = fieldsOf(value);
@@ -183,13 +246,12 @@ const fieldsOf = (value: Json | undefined): { readonly [name: string]: Json | un
 const textsOf = (value: Json | undefined): readonly string[] =>
   value !== undefined && isArray(value) ? value.filter((one) => typeof one === "string") : [];
 
-/** The number of operations that were invoked before the final phase. They are the first ones of the history. */
-export function countMainOperations(history: History): number {
-  const { count, invoked } = columnsOf(history);
-  const finalFrom = readRunRecord(history)?.finalFrom ?? null;
-  return finalFrom === null ? count : countBelow(invoked, finalFrom);
-}
-
-/** The operations that performance is measured on: without the final phase, in which kvtest inspects the database. */
-export const listMainOperations = (history: History): readonly Operation[] =>
-  history.operations.slice(0, countMainOperations(history)).filter(({ f }) => f !== "dump");
+/** For each operation: 1 if it was invoked within the time of a trial. With the others, kvtest inspects the database. */
+export const markLoad = memoize((history: History): Uint8Array => {
+  const { count, invoked, f, names } = columnsOf(history);
+  const isLoad = new Uint8Array(count);
+  for (const { from, reverted } of listTrials(history))
+    isLoad.fill(1, countBelow(invoked, from), countBelow(invoked, reverted));
+  const dump = names.indexOf("dump");
+  return dump < 0 ? isLoad : isLoad.map((mark, row) => (f[row] === dump ? 0 : mark));
+});

@@ -68,7 +68,7 @@ function findExcuse({ state, status, index, log }: RecordedExit, history: Histor
     return "the signal that ended the run may have reached it too";
   if (state === "running") return null;
   if (log.some((line) => /address (?:is )?already in use|EADDRINUSE/i.test(line))) return "its port was not free";
-  if (record.finalFrom !== null && index > record.finalFrom) return null;
+  if (record.trials.some(({ reverted, to }) => reverted < index && index < to)) return null;
   if (state === "not-ready") return "it gets another try after the faults";
   const faults = faultIntervals(history.faults, Number.POSITIVE_INFINITY, (event) => event.index);
   // One of them is the fault that stopped the node.

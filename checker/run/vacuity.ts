@@ -1,6 +1,6 @@
 /** Checks that a run was a test at all: a valid verdict means little if nothing was read, written or broken. */
 
-import type { Json } from "../history/event.js";
+import { isObject, type Json } from "../base/json.js";
 import type { History } from "../history/operation.js";
 import { columnsOf, NEVER, OK, type OperationColumns } from "../history/operation-columns.js";
 import { WRITE } from "../history/transaction-columns.js";
@@ -18,10 +18,8 @@ import type { RunPlan } from "./run-record.js";
 export interface VacuityOptions {
   /** Ids of all planned faults, as in faults.json. */
   readonly plannedFaults: readonly string[];
-  /** Accept faults without an effect. Default: false. */
-  readonly allowIdleFaults?: boolean;
-  /** Accept kinds of faults without an effect if another kind had one, unless the nodes went around them. Default: false. */
-  readonly allowIdleKinds?: boolean;
+  /** Kinds of faults that need no effect, unless the nodes went around them. Default: none. */
+  readonly optional?: readonly string[];
   readonly operations?: Declared;
 }
 
@@ -41,7 +39,7 @@ export const checkVacuity = (
   options?: VacuityOptions,
   model?: Model<unknown>,
 ): Verdict<VacuityDetails> => {
-  const { plannedFaults = [], allowIdleFaults = false, allowIdleKinds = false } = options ?? {};
+  const { plannedFaults = [], optional = [] } = options ?? {};
   const faults = summarizeFaults(history, plannedFaults);
   const { both, ...effects } = countEffects(history, options?.operations, model);
   const counts = {
@@ -52,9 +50,9 @@ export const checkVacuity = (
     effective: faults.filter(({ effective }) => effective === true).length,
     overlapped: countOverlapping(history, faultEventIntervals(history)),
   };
-  const isOptional = ({ effective, bypassed }: FaultFacts): boolean =>
-    allowIdleKinds && counts.effective > 0 && effective === false && bypassed !== true;
-  const judged = faults.map((fault) => (allowIdleFaults || isOptional(fault) ? { ...fault, effective: null } : fault));
+  const judged = faults.map((fault) =>
+    optional.includes(fault.f ?? "") && fault.bypassed !== true ? { ...fault, effective: null } : fault,
+  );
   const reasons = [
     ...explainMissingEffects(history, counts),
     ...(options === undefined ? [] : [...collectReasons(counts, judged), ...explainEarlyCrashes(history, options)]),
@@ -254,7 +252,7 @@ const countOverlapping = (history: History, spans: readonly Interval[]): number 
 };
 
 /** Planned faults in their order, then faults that were not planned. */
-const summarizeFaults = (history: History, planned: readonly string[]): FaultFacts[] => {
+export const summarizeFaults = (history: History, planned: readonly string[]): FaultFacts[] => {
   const spans = faultEventIntervals(history);
   const ids = new Set([...planned, ...history.faults.map(({ fault }) => fault)]);
   return [...ids].map((id) => {
@@ -264,6 +262,7 @@ const summarizeFaults = (history: History, planned: readonly string[]): FaultFac
       id,
       f: begin?.f ?? end?.f ?? null,
       began: begin !== undefined,
+      index: begin?.index ?? -1,
       ended: end !== undefined && memberOf(end.value, "stuck") !== true,
       effective: end === undefined ? null : effectiveOf(end.value),
       evidence: end === undefined ? null : evidenceOf(end.value),
@@ -276,11 +275,7 @@ const summarizeFaults = (history: History, planned: readonly string[]): FaultFac
   });
 };
 
-/** Member of an object; null if the value is no object or has no such member. */
-const memberOf = (value: Json, name: string): Json => {
-  if (value === null || typeof value !== "object" || Array.isArray(value)) return null;
-  return Object.entries(value).find(([member]) => member === name)?.[1] ?? null;
-};
+const memberOf = (value: Json, name: string): Json => (isObject(value) ? (value[name] ?? null) : null);
 
 const effectiveOf = (value: Json): boolean | null => {
   const effective = memberOf(value, "effective");
@@ -298,6 +293,8 @@ interface FaultFacts {
   /** Fault kind, such as partition or kill; null for a planned fault that never began. */
   readonly f: string | null;
   readonly began: boolean;
+  /** Of its begin event; -1: it has none. */
+  readonly index: number;
   readonly ended: boolean;
   /** Whether the fault took effect, as measured by the nemesis; null if not recorded. */
   readonly effective: boolean | null;

@@ -81,24 +81,33 @@ export interface LostWriteOperation extends LostWrite {
  * Finds acknowledged writes that are on no replica and were not overwritten. A write is lost if every value that a replica
  * holds for its key (the initial value if absent) was written only by writes that completed before it was invoked. A
  * later, overlapping or indefinite write of the value explains it, so repeated values can hide a loss but never cause a
- * false one. Sorted by key, then by invocation.
+ * false one. With `isWeak`, so does a value that the node of the write is not known to have seen: a rule for conflicts,
+ * such as Lamport clocks, may prefer it. Sorted by key, then by invocation.
  */
 export const findLostWrites = (
   states: readonly Dump[],
   written: WrittenValues,
-  replicas = states.length,
+  { replicas = states.length, isWeak = false }: { readonly replicas?: number; readonly isWeak?: boolean } = {},
 ): LostWriteOperation[] => {
   const lost: LostWriteOperation[] = [];
   for (const register of written.registers) {
     const { key, values, writes } = register;
     if (key === null || !written.isKnown(key)) continue;
-    const explainedUntil = latestExplainedEvent(
-      key,
-      replicasOf(key, states, replicas),
-      written.byKey.get(key) ?? new Map(),
-    );
+    const held = new Set(replicasOf(key, states, replicas).flatMap(({ state }) => state.get(key)?.ids ?? "null"));
+    const writers = written.byKey.get(key);
+    const explainedUntil = Math.max(-1, ...[...held].map((id) => writers?.get(id)?.last ?? -1));
+    // A value that was written several times may remain from any of these writes, so the node must have seen each.
+    const hasSeen = ({ node, invoked }: Operation, id: string): boolean => {
+      const own = writes.filter((_, i) => canonical(values[register.written[i]!] ?? null) === id);
+      const isBefore = (other: Operation): boolean => other.node === node && endOf(other) < invoked;
+      const wasRead = register.reads.some(
+        (read) => read.f === "read" && isBefore(read) && canonical(read.result) === id,
+      );
+      return own.every(isBefore) || (own.length === 1 && id !== "null" && wasRead);
+    };
     for (const [i, op] of writes.entries()) {
       if (op.type !== "ok" || op.invoked <= explainedUntil) continue;
+      if (isWeak && ![...held].every((id) => hasSeen(op, id))) continue;
       lost.push({ key, value: values[register.written[i]!] ?? null, invoked: op.invoked, op });
     }
   }
@@ -109,13 +118,4 @@ export const findLostWrites = (
 const replicasOf = (key: string, states: readonly Dump[], replicas: number): readonly Dump[] => {
   const holders = states.filter(({ state }) => state.has(key));
   return holders.length < replicas ? states : holders;
-};
-
-/** Last event index at which one of the values held by replicas may have been written; -1 for the initial value. */
-const latestExplainedEvent = (key: string, states: readonly Dump[], writers: ReadonlyMap<string, Writers>): number => {
-  let latest = -1;
-  for (const { state } of states) {
-    for (const id of state.get(key)?.ids ?? ["null"]) latest = Math.max(latest, writers.get(id)?.last ?? -1);
-  }
-  return latest;
 };

@@ -11,7 +11,7 @@ import { type Register, registersOf } from "../history/registers.js";
 import { measureVisibility } from "./visibility.js";
 import { wilsonInterval } from "./wilson.js";
 import { formatCount } from "../base/text.js";
-import { countMainOperations } from "../run/run-record.js";
+import { markLoad } from "../run/run-record.js";
 
 /** Maximum number of stale reads in the details. */
 const WORST_MAX = 1000;
@@ -34,11 +34,11 @@ const WORST_MAX = 1000;
  */
 export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
   const registers = registersOf(history);
-  const mainCount = countMainOperations(history);
+  const isLoad = markLoad(history);
   const tally: Tally = { reads: 0, ambiguous: 0, several: 0, inversions: 0, unwritten: null, found: [] };
   for (const register of registers) {
     if (register.isForeign) tally.ambiguous += register.reads.length;
-    else judgeReads(register, tally, mainCount);
+    else judgeReads(register, tally, isLoad);
   }
   tally.found.sort((a, b) => b.stale.staleForMs - a.stale.staleForMs || a.stale.invoked - b.stale.invoked);
   const worst = tally.found[0];
@@ -71,7 +71,7 @@ interface Tally {
   readonly found: Found[];
 }
 
-const judgeReads = (register: Register, tally: Tally, mainCount: number): void => {
+const judgeReads = (register: Register, tally: Tally, isLoad: Uint8Array): void => {
   const bounds = computeReadBounds(register);
   for (let i = 0; i < bounds.overwriter.length; i++) {
     const position = bounds.overwriter[i]!;
@@ -80,8 +80,8 @@ const judgeReads = (register: Register, tally: Tally, mainCount: number): void =
       tally.unwritten = { count: (tally.unwritten?.count ?? 0) + 1, first };
       continue;
     }
-    // The many reads at the end of a run, when nothing is written, would lower the share of stale ones.
-    if (position === FRESH && register.readSpans.rows[i]! >= mainCount) continue;
+    // The many reads after a trial, when nothing is written, would lower the share of stale ones.
+    if (position === FRESH && isLoad[register.readSpans.rows[i]!] === 0) continue;
     tally.reads++;
     if (bounds.candidates[i]! > 1) tally.several++;
     if (bounds.missed[i] !== FRESH) tally.found.push(describeStaleRead(register, bounds, i));

@@ -83,8 +83,8 @@ export const PARTITION: FaultDefinition<typeof fields> = {
   place: placePartitions,
   inject: cutLinks,
   describe: ({ shape, grudge, mode = "drop" }) => {
-    const what =
-      grudge === "isolate-leader" ? "cut the leader off from everyone" : `${shape}: ${describeCutLinks(grudge)}`;
+    const prefix = shape === "by-hand" ? "" : `${shape}: `;
+    const what = grudge === "isolate-leader" ? "cut the leader off from everyone" : prefix + describeCutLinks(grudge);
     return what + (mode === "drop" ? "" : ` (by ${mode})`);
   },
 };

@@ -5,6 +5,7 @@ import { basename, dirname, relative, resolve } from "node:path";
 import { Command } from "commander";
 import { formatCount, invalidValue } from "../../checker/base/text.js";
 import { SUITE_FILES } from "../config/read-file.js";
+import { requirePlan } from "../config/plan.js";
 import { readRecordedTest, findMismatch, repeatTest } from "../config/recorded.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { loadSuite, formatSuiteCommand, type SuiteTest, type Suite } from "../config/suite.js";
@@ -40,13 +41,13 @@ interface Flags {
 export function ciCommand(): Command {
   return new Command()
     .argument("[suite]", `suite file, or a directory with ${SUITE_FILES[0]} or ${SUITE_FILES[4]} (default: .)`)
-    .option("--only <text>", "run only the test with this name, or all whose names contain this text")
+    .option("--only <text>", "run only the test or trial with this name, or all whose names contain this text")
     .option("--like <run>", "repeat this run of the selected test: same nodes, clients, faults and seed")
     .option("--runs <n>", "run every test n times", "1")
     .option("--retries <n>", "repeat a test after an unknown verdict or a missed limit (default: as in the suite)")
     .option("--shard <i/n>", "run part i of n, such as 1/3, to spread a suite over machines")
     .option("--bail [n]", "skip the remaining tests after n failures (default: 1)")
-    .option("--list", "list the tests and run nothing")
+    .option("--list", "list the tests and their trials, and run nothing")
     .option("--seed <n>", "seed for tests without one of their own, or of the only selected test")
     .option("--junit <file>", "write the results as JUnit XML")
     .option("--verbose", "print every phase and fault")
@@ -59,7 +60,7 @@ export function ciCommand(): Command {
 Examples:
   kvtest ci
   kvtest ci kvtest.config.yaml --junit kvtest.xml
-  kvtest ci --only partition --json
+  kvtest ci --only "all nodes killed" --json
   kvtest ci --shard 1/3 --bail
 
 In GitHub Actions, failures become annotations and the results a job summary.
@@ -83,7 +84,7 @@ async function gate(given: string | undefined, flags: Flags): Promise<number> {
     .filter(({ index }) => index % shard.count === shard.index);
   const tests = withFlags(selectTests(inShard, flags.only), flags);
   if (tests.length === 0 && flags.only !== undefined) {
-    const names = suite.tests.map(({ name }) => name).join(", ");
+    const names = suite.tests.flatMap((test) => [test.name, ...listTrials(test)]).join(", ");
     throw new UsageError("no test selected:", [`no test contains --only "${flags.only}" (expected part of: ${names})`]);
   }
   if (tests.length === 0)
@@ -91,7 +92,8 @@ async function gate(given: string | undefined, flags: Flags): Promise<number> {
       `--shard ${flags.shard}: the suite has only ${formatCount(suite.tests.length, "test")}`,
     ]);
   if (flags.list === true) {
-    for (const { test } of tests) process.stdout.write(`${test.name}\n`);
+    for (const { test } of tests)
+      process.stdout.write(`${[test.name, ...listTrials(test).map((name) => `  ${name}`)].join("\n")}\n`);
     return EXIT.valid;
   }
   const ready = flags.like === undefined ? tests : [likeRun(tests, flags.like)];
@@ -143,8 +145,25 @@ type Indexed = RunSuiteOptions["tests"][number];
 
 function selectTests(tests: readonly Indexed[], only: string | undefined): readonly Indexed[] {
   const exact = tests.filter(({ test }) => test.name === only);
-  return exact.length > 0 ? exact : tests.filter(({ test }) => only === undefined || test.name.includes(only));
+  const named = exact.length > 0 ? exact : tests.filter(({ test }) => only === undefined || test.name.includes(only));
+  if (named.length > 0 || only === undefined) return named;
+  return tests.flatMap(({ index, test }) => {
+    const names = listTrials(test).filter((name) =>
+      listTrials(test).includes(only) ? name === only : name.includes(only),
+    );
+    // A trial of the user's own is written with its faults.
+    const written = test.planned.test.nemesis.trials ?? [];
+    const trials = names.map((name) => written.find((text) => text.startsWith(`${name}:`)) ?? name);
+    if (trials.length === 0) return [];
+    const { loaded, test: spec } = test.planned;
+    const planned = requirePlan({ ...loaded, options: { ...loaded.options, trials } }, spec.seed);
+    return { index, test: { ...test, name: only, planned } };
+  });
 }
+
+/** Of a test that has `trials`. */
+const listTrials = ({ planned: { test, schedule } }: SuiteTest): readonly string[] =>
+  test.nemesis.trials === undefined ? [] : [...new Set(schedule.trials?.map(({ name }) => name))].sort();
 
 /** If --only selects one test, --seed is its seed, so that the printed command repeats a run. */
 function withFlags(tests: readonly Indexed[], { seed, retries, only }: Flags): readonly Indexed[] {

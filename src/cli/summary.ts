@@ -3,6 +3,7 @@
 import type { StrongestConsistency } from "../../checker/consistency/strongest.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import { describeVerdict, isEvidence, nameProperty, type RunVerdict } from "../../checker/judge.js";
+import { type Coverage, findTrial } from "../../checker/run/completion.js";
 import { describeLostWrites } from "../../checker/run/lost-writes.js";
 import { OPERATION_KINDS, type PerformanceDetails } from "../../checker/run/performance-details.js";
 import { describeAvailability, describeFigures } from "../../checker/run/performance-text.js";
@@ -28,6 +29,7 @@ export function formatSummary(verdict: RunVerdict, violations: readonly Illustra
   const lines = cause === "" ? [] : wrapSentences(escapeInvisible(cause), columns, LINES_MAX - picture.length);
   // A test that proves nothing does not show what the database provides.
   const strongest = status === "unknown" ? null : describeStrongest(verdicts);
+  const trial = findTrial(verdicts, violations[0]?.violation.operations ?? []);
   const violated = verdicts.filter((each) => each.status === "invalid" && !verdict.claims.includes(each.checker));
   return [
     `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(title)}`,
@@ -35,6 +37,8 @@ export function formatSummary(verdict: RunVerdict, violations: readonly Illustra
     ...(picture.length === 0 ? [] : ["", ...picture]),
     "",
     ...(picture.length === 0 ? formatMeasurements(verdict, columns) : []),
+    ...(trial === null ? [] : formatField("seen in", `the trial "${trial}"`, columns)),
+    ...formatCoverage(verdict, columns),
     ...describeConvergence(verdict, violations[0]).flatMap((text) => formatField("also", text, columns)),
     ...(strongest === null
       ? describeChecked(verdict).flatMap((text) => formatField("checked", text, columns))
@@ -45,6 +49,14 @@ export function formatSummary(verdict: RunVerdict, violations: readonly Illustra
       ? [`  violated   ${violated.map(({ checker }) => checker).join(", ")} (not required; see --verbose)`]
       : []),
   ].join("\n");
+}
+
+/** What a pass rests on, and what it does not cover. */
+function formatCoverage({ status, verdicts }: RunVerdict, columns: number): readonly string[] {
+  const coverage = findDetails(verdicts, "completed") as Coverage | null;
+  if (status !== "valid" || coverage === null) return [];
+  const fields = { trials: coverage.trials, "read back": coverage.readBack, "not tested": coverage.untested };
+  return Object.entries(fields).flatMap(([name, text]) => (text === "" ? [] : formatField(name, text, columns)));
 }
 
 /** Workloads with a checker of their own have no level of consistency. It says what it saw, and what it could not check. */

@@ -214,7 +214,8 @@ export class Cluster implements TestCluster {
   }
 
   async restartNodes(signal: AbortSignal): Promise<readonly string[]> {
-    const aborted = once(signal, "abort");
+    // A signal of its own, which takes the listener with it.
+    const aborted = once(AbortSignal.any([signal]), "abort");
     // A failure is reported as an exit.
     await Promise.race([Promise.allSettled(this.nodes.map((node) => node.start())), aborted]);
     return this.nodes.filter(({ pid }) => pid === null).map(({ name }) => name);

@@ -26,7 +26,9 @@ export async function formatListeners(processes: ProcessTarget, expected: Addres
   const places = new Set(listeners.map(({ host, port }) => (host === ANY_HOST ? `port ${port}` : `${host}:${port}`)));
   const hint = listeners.some(({ port }) => port === expected.port)
     ? "check the address that it binds, and `ready` in the definition"
-    : "pass {port} to the program, or set `port` in the definition";
+    : listeners.length === 0
+      ? "if it is still starting, allow more time with `readyWithinMs` in the definition"
+      : "pass {port} to the program, or set `port` in the definition";
   const actual = places.size === 0 ? "no port" : [...places].join(", ");
   return `\n  it listens on ${actual}, and kvtest connects to port ${expected.port}: ${hint}`;
 }

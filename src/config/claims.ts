@@ -69,10 +69,12 @@ function claimPromises(
   const isReadable = support.operations.includes("dump") || (checker === null && support.clientNodes === "all");
   const converges =
     isReadable && workload.methods === undefined && faults.every((kind) => convergesUnder.includes(kind));
+  const needsDurable = checker === null && registers !== "linearizable";
   const unpromised = promises.unpromised?.filter((kind) => faults.includes(kind)) ?? [];
   return {
     check: isWeak ? { ...check, consistency: [registers] } : check,
-    claims: converges ? [...main, "converges"] : main,
+    // Linearizability includes that no write is lost.
+    claims: converges ? [...main, "converges", ...(needsDurable ? (["durable"] as const) : [])] : main,
     ...(checker === null &&
       support.clientNodes === "some" &&
       main.length > 0 &&
@@ -108,7 +110,7 @@ function findExpectProblems(
   const { name, check, methods } = workload;
   const checker = check === undefined ? undefined : checkerForWorkload(check.name);
   const own: readonly ClaimName[] =
-    checker === undefined ? [] : checker === null ? ["linearizable", "consistency", "fresh"] : [checker];
+    checker === undefined ? [] : checker === null ? ["linearizable", "consistency", "fresh", "durable"] : [checker];
   // The state of a replica is read as keys and values.
   const decidable = methods === undefined ? [...own, "converges" as const] : own;
   const undecided = claims

@@ -7,12 +7,13 @@ import { listSupportedParams, explainUnsupported } from "../../nemesis/inject/ca
 import type { FaultParams } from "../../nemesis/schedule/field.js";
 import { type PartitionShape, DEFAULT_SHAPES, NODES_MIN } from "../../nemesis/schedule/grudge.js";
 import { DRAWN_KINDS, drawSchedule } from "../../nemesis/schedule/schedule.js";
-import type { DatabaseSupport } from "../core/database.js";
+import type { ConfiguredDatabase, DatabaseSupport } from "../core/database.js";
 import type { TestSpec, NemesisConfig, ParseResult } from "../core/test-spec.js";
 import { readOptions, someOf, parseValue, readSettings, formatValue } from "../option.js";
 import { readFaultsFile, isStatement } from "./faults-file.js";
 import { FAULT_SETTINGS, findKinds } from "./faults.js";
-import { type GivenOptions, NEMESIS_OPTIONS, splitSettings, formatOptions } from "./options.js";
+import { type GivenOptions, DRAW_OPTIONS, NEMESIS_OPTIONS, splitSettings, formatOptions } from "./options.js";
+import { type Plan, planTrials, type Scheduled } from "./trials.js";
 
 type Cluster = Pick<TestSpec, "nodes" | "datacenters" | "timeLimitMs">;
 
@@ -30,7 +31,7 @@ export function readNemesis(
     schedule,
     target,
     after,
-    allowIdleKinds,
+    trials,
   } = readOptions(NEMESIS_OPTIONS, options, problems);
   const written = nemesis.join();
   const known = someOf([...DRAWN_KINDS, ...own], 'or "all" or "none"');
@@ -44,10 +45,12 @@ export function readNemesis(
   for (const [name, value] of Object.entries(given))
     if (name in FAULT_SETTINGS && !findKinds(name).some((kind) => nemesis.includes(kind)))
       problems.push(`--set ${name}=${formatValue(value)} requires --nemesis ${findKinds(name).join(" or ")}`);
-  if (written === "none")
-    for (const name of Object.keys(NEMESIS_OPTIONS).filter((one) => one !== "nemesis" && one !== "faults"))
-      if ((options[name] ?? false) !== false)
-        problems.push(`${formatOptions({ [name]: options[name] }).join(" ")} requires --nemesis`);
+  const drawing = Object.keys(DRAW_OPTIONS).filter((name) => options[name] !== undefined);
+  const format = (name: string): string => formatOptions({ [name]: options[name] }).join(" ");
+  if (written === "none") for (const name of drawing) problems.push(`${format(name)} requires --nemesis`);
+  if (trials !== undefined)
+    for (const name of [...drawing, ...(script === undefined ? [] : ["faults"])])
+      problems.push(`--trials cannot be combined with ${format(name)} (each trial has its own faults)`);
   // As their schemas return them.
   const {
     "partition.shapes": shapes,
@@ -83,31 +86,33 @@ export function readNemesis(
     intervalMs: nemesisInterval ?? Math.min(5000, timeLimitMs / 3),
     ...(between && { between }),
     ...(faultLength && { lengthMs: faultLength }),
-    ...(schedule !== "intervals" && { timing: schedule }),
+    ...(drawing.length > 0 && { timing: schedule }),
     ...(target && { target }),
     ...(after && { after }),
     ...(params.length > 0 && { params: Object.fromEntries(params) }),
-    ...(allowIdleKinds === true && { allowIdleKinds }),
+    ...(trials && { trials }),
     ...(script !== undefined && { script }),
   };
 }
 
-type Scheduled = Cluster & Pick<TestSpec, "nemesis" | "seed" | "simulated">;
-
-/** Draws the faults, or reads their script. `cwd`: the folder that it is named from. */
+/** Plans the trials, draws the faults, or reads their script. `cwd`: the folder that it is named from. */
 export function createSchedule(
   test: Scheduled,
-  support: DatabaseSupport,
+  database: Pick<ConfiguredDatabase, "support" | "campaign">,
   cwd: string,
-): ParseResult<readonly TimedFault[]> {
-  const { script } = test.nemesis;
-  const { nodes, timeLimitMs: durationMs, seed } = test;
+): ParseResult<Plan> {
+  const { nodes, timeLimitMs, seed, nemesis } = test;
+  const { script } = nemesis;
+  const draw = (changes: Partial<Scheduled> = {}) => drawFaults({ ...test, ...changes }, database.support);
+  const asOneTrial = (found: ParseResult<readonly TimedFault[]>): ParseResult<Plan> =>
+    found.ok ? { ok: true, value: { timeLimitMs, schedule: { format: 1, faults: found.value } } } : found;
+  const options = { nodes, durationMs: timeLimitMs, seed };
   const found =
     script === undefined
-      ? drawFaults(test, support)
-      : readFaultsFile(cwd === "." || isStatement(script) ? script : resolve(cwd, script), { nodes, durationMs, seed });
+      ? (planTrials(test, database, draw) ?? asOneTrial(draw()))
+      : asOneTrial(readFaultsFile(cwd === "." || isStatement(script) ? script : resolve(cwd, script), options));
   if (!found.ok) return found;
-  const problems = findUnsupportedFaults(test, support, found.value).map((problem) =>
+  const problems = findUnsupportedFaults(test, database.support, found.value.schedule.faults).map((problem) =>
     script === undefined ? problem : `${script}: ${problem}`,
   );
   return problems.length > 0 ? { ok: false, problems } : found;

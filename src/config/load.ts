@@ -133,7 +133,12 @@ export const DATABASE_OPTIONS = [
 
 const suitePart = z.object({ database: z.unknown().optional(), run: z.record(z.string(), z.unknown()).optional() });
 /** The parts of a suite that choose its database. */
-const suiteOutline = suitePart.extend({ tests: z.array(suitePart) });
+const suiteOutline = suitePart
+  // A definition has `run` too, and a name.
+  .extend({ tests: z.array(suitePart).optional(), name: z.unknown().optional() })
+  .refine(
+    ({ tests, run, database, name }) => tests !== undefined || (name === undefined && (run ?? database) !== undefined),
+  );
 
 /** Files that are being loaded, to find those that name themselves. */
 const loading = new AsyncLocalStorage<readonly string[]>();
@@ -150,9 +155,9 @@ async function loadFile(name: string, cwd: string): Promise<ParseResult<LoadedTe
   if (outer.includes(file)) return inFile("names itself as its database");
   const read = await readConfigFile(file);
   if ("problems" in read) return inFile(...read.problems);
-  const suite = suiteOutline.safeParse(read.data).data;
+  const suite = isTest(read.data) ? undefined : suiteOutline.safeParse(read.data).data;
   const [first, ...others] =
-    suite === undefined ? [{ database: read.data }] : suite.database === undefined ? suite.tests : [suite];
+    suite === undefined ? [{ database: read.data }] : suite.database === undefined ? (suite.tests ?? []) : [suite];
   if (others.some(({ database }) => database !== first?.database))
     return inFile("its tests use different databases (choose one with --db NAME, --db FILE or --db reference)");
   const given = suite === undefined ? read.data : (first?.database ?? REFERENCE);

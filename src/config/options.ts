@@ -1,6 +1,7 @@
 /** The options of a test, for the command line, YAML and programs. */
 
 import * as z from "zod";
+import { isObject } from "../../checker/base/json.js";
 import { toKebabCase, invalidValue } from "../../checker/base/text.js";
 import type { ConsistencyName } from "../../checker/consistency/models.js";
 import type { LevelName } from "../../checker/isolation/levels.js";
@@ -108,32 +109,57 @@ export const LOAD_OPTIONS = {
     duration({ min: 10, max: 600_000 }, "ms"),
     { default: 1000 },
   ),
+  recoveryTimeout: option(
+    "how long the database may take to serve again after a trial (default: 30 s or ten failover times, plus twice the longest fault)",
+    duration({ min: 0.1, max: 86_400 }, "s"),
+  ),
   allowVacuous: option("accept runs without successful operations or effective faults", SWITCH),
+};
+
+/** In YAML, `name: schedule` is a map. A schedule may contain commas, so it ends the list. */
+const TRIALS = z
+  .custom<string | readonly (string | { readonly [name: string]: string })[]>()
+  .transform((given): readonly string[] =>
+    [given].flat().flatMap((one) => {
+      if (isObject(one)) return Object.entries(one).map(([name, faults]) => `${name}: ${formatValue(faults)}`);
+      const [names = "", ...schedule] = formatValue(one).split(":");
+      return names.split(",").map((name, i, all) => [name.trim(), ...(i === all.length - 1 ? schedule : [])].join(":"));
+    }),
+  )
+  .meta({ form: "list" });
+
+/** With one of these, the faults are drawn at random times, as one trial. */
+export const DRAW_OPTIONS = {
+  nemesisInterval: option(
+    "draw faults at random, with this mean time between faults of a kind (default: a third of the run, at most 5 s)",
+    duration({ min: 0.01, max: 86_400 }, "s"),
+  ),
+  faultLength: option(
+    "how long a drawn fault lasts, such as 5ms..20s (default: half of the interval, at most 5 s)",
+    timeRange({ min: 1, max: 86_400_000 }),
+  ),
+  schedule: option("how drawn faults are distributed over time", choice(TIMINGS), { default: "intervals" }),
+  target: option(
+    "leader: aim drawn faults at the leader; datacenter, all: kill and pause whole data centres, or all nodes at once",
+    choice(TARGETS),
+    { placeholder: "<what>" },
+  ),
+  after: option(
+    "start each drawn fault after an election, or right after an acknowledged write (default: half of the kills follow a write)",
+    choice(TRIGGERS),
+    { placeholder: "<event>" },
+  ),
 };
 
 export const NEMESIS_OPTIONS = {
   nemesis: option("partition,kill,... or all", list(), { placeholder: "<faults>", default: "none", group: "Faults:" }),
   faults: option("faults from a file or an earlier run", text(), { placeholder: "<schedule>", group: "Faults:" }),
-  nemesisInterval: option(
-    "mean time between faults of a kind (default: a third of the run, at most 5 s)",
-    duration({ min: 0.01, max: 86_400 }, "s"),
+  trials: option(
+    "run these trials, however long they take: all, a part of a name, 'not NAME', or your own, 'NAME: at 0s kill n1 for 2s'",
+    TRIALS,
+    { placeholder: "<names>" },
   ),
-  faultLength: option(
-    "how long a fault lasts, such as 5ms..20s (default: half of the interval, at most 5 s)",
-    timeRange({ min: 1, max: 86_400_000 }),
-  ),
-  schedule: option("how faults are distributed over time", choice(TIMINGS), { default: "intervals" }),
-  target: option(
-    "leader: aim faults at the leader; datacenter, all: kill and pause whole data centres, or all nodes at once",
-    choice(TARGETS),
-    { placeholder: "<what>" },
-  ),
-  after: option(
-    "start each fault after an election, or right after an acknowledged write (default: half of the kills follow a write)",
-    choice(TRIGGERS),
-    { placeholder: "<event>" },
-  ),
-  allowIdleKinds: option("pass if one kind of fault took effect (default: each kind must)", SWITCH),
+  ...DRAW_OPTIONS,
 };
 
 export const HOST_OPTIONS = {
@@ -235,7 +261,8 @@ export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOpti
   const drawn = has("nemesis") || has("faults") ? given["nemesis"] : base["nemesis"];
   const replaced = [
     ...Object.keys(REFERENCE_OPTIONS).filter(isNamed),
-    ...(has("nemesis") || has("faults") ? ["nemesis", "faults"] : []),
+    ...(has("nemesis") || has("faults") ? ["nemesis", "faults", "trials"] : []),
+    ...(has("trials") ? ["faults", ...Object.keys(DRAW_OPTIONS)] : []),
     // An interval among the defaults is for the tests with faults.
     ...(formatValue(drawn ?? "none") === "none" ? ["nemesisInterval"] : []),
     ...(["hosts", "datacenters", "endpoints"].some(has) ? ["nodes"] : []),

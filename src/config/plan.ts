@@ -22,7 +22,8 @@ import {
   WORKLOAD_PREFIX,
 } from "./options.js";
 import { readPlacement, readDatabaseSettings } from "./placement.js";
-import { withoutFaults, expandAllFaults } from "./possible-faults.js";
+import { withoutFaults, expandAllFaults, chooseFaultsOfPlan } from "./possible-faults.js";
+import type { Plan } from "./trials.js";
 
 /** A test that is ready to run. */
 export interface PlannedTest extends RunnableTest {
@@ -42,10 +43,33 @@ export function planTest(loaded: LoadedTest, freshSeed = randomInt(2 ** 32)): Pa
   if (cluster === null) return { ok: false, problems };
   const plan = (options: GivenOptions, earlier: readonly string[] = []) =>
     planOnCluster({ ...loaded, options }, cluster, [...earlier]);
-  if (String(loaded.options["nemesis"]) !== "all") return plan(loaded.options, problems);
-  const calm = plan(withoutFaults(loaded.options), problems);
-  const expanded = calm.ok ? expandAllFaults(calm.value, loaded.options, replanTest) : calm;
-  return expanded.ok ? plan(expanded.value) : expanded;
+  const { nemesis, trials } = loaded.options;
+  const isWholePlan = nemesis === undefined && trials !== undefined;
+  if (nemesis?.toString() !== "all" && !isWholePlan) return plan(loaded.options, problems);
+  // Weaker models than linearizability often stay undecided if values repeat.
+  const hasWorkload = [loaded.workload, cluster.database.workloads, cluster.database.defaults["workload"]].some(
+    Boolean,
+  );
+  const options = { ...(isWholePlan && !hasWorkload && { workload: "unique-register" }), ...loaded.options };
+  const calm = plan(withoutFaults(options), problems);
+  if (!calm.ok) return calm;
+  if (!isWholePlan) {
+    const expanded = expandAllFaults(calm.value, options, replanTest);
+    return expanded.ok ? plan(expanded.value) : expanded;
+  }
+  const { kinds, set, optional, untested } = chooseFaultsOfPlan(calm.value, replanTest);
+  const whole = plan(mergeOptions({ set }, { ...options, nemesis: kinds.join() || "none" }));
+  if (!whole.ok) return whole;
+  const { test, schedule } = whole.value;
+  return {
+    ok: true,
+    value: {
+      ...whole.value,
+      loaded,
+      test: { ...test, nemesis: { ...test.nemesis, optional } },
+      schedule: { ...schedule, untested: [...(schedule.untested ?? []), ...untested] },
+    },
+  };
 }
 
 /** @throws UsageError with all problems */
@@ -104,11 +128,13 @@ export function planOnCluster(
     timeLimitMs,
   };
   const drawn = readNemesis(options, { ...cluster, own: loaded.faults.map(({ name }) => name) }, problems);
-  const schedule =
-    problems.length > 0 ? null : createSchedule({ ...cluster, nemesis: drawn }, support, loaded.scheduleFolder ?? ".");
-  if (schedule?.ok === false) problems.push(...schedule.problems);
-  const faults = schedule?.ok === true ? schedule.value : [];
-  const nemesis = drawn.script === undefined ? drawn : { ...drawn, faults: listFaultNames(faults) };
+  const plan =
+    problems.length > 0 ? null : createSchedule({ ...cluster, nemesis: drawn }, database, loaded.scheduleFolder ?? ".");
+  if (plan?.ok === false) problems.push(...plan.problems);
+  const { schedule, ...length }: Plan =
+    plan?.ok === true ? plan.value : { timeLimitMs, schedule: { format: 1, faults: [] } };
+  const isChosen = drawn.script !== undefined || drawn.trials !== undefined;
+  const nemesis = isChosen ? { ...drawn, faults: listFaultNames(schedule.faults) } : drawn;
   if (chosen === null) return { ok: false, problems };
   const subject = { database, workload: chosen, faults: nemesis.faults };
   const { check, ...claimed } = chooseClaims(subject, load.expect, problems);
@@ -131,6 +157,7 @@ export function planOnCluster(
   const { name, options: values = {}, description = [], operations } = workload;
   const test: TestSpec = {
     ...cluster,
+    ...length,
     database: info,
     workload: {
       name,
@@ -144,6 +171,7 @@ export function planOnCluster(
     ...(load.operations !== undefined && { operations: load.operations }),
     rate: load.rate,
     timeoutMs: options["timeout"] === undefined ? (workload.timeoutMs ?? load.timeout) : load.timeout,
+    ...(load.recoveryTimeout !== undefined && { recoveryTimeoutMs: load.recoveryTimeout }),
     nemesis,
     ...claimed,
     ...(loaded.checkers.length > 0 && { checkers: loaded.checkers.map((checker) => checker.name) }),
@@ -154,7 +182,7 @@ export function planOnCluster(
     ok: true,
     value: {
       test,
-      schedule: { format: 1, faults },
+      schedule,
       database,
       workload,
       faults: loaded.faults,

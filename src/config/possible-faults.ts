@@ -1,13 +1,15 @@
 /** The faults that a cluster supports and under which its database keeps its promises: for `--nemesis all` and campaigns. */
 
+import type { Finding } from "../../checker/run/run-record.js";
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import type { FaultKind } from "../../nemesis/index.js";
-import { listSupportedParams } from "../../nemesis/inject/capabilities.js";
+import { explainMissingKind, listSupportedParams } from "../../nemesis/inject/capabilities.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
-import type { Hazard } from "../core/database.js";
+import { type Hazard, HAZARDS } from "../core/database.js";
 import type { ParseResult, TestSpec } from "../core/test-spec.js";
-import { NEMESIS_OPTIONS, type GivenOptions, omit, splitSettings, mergeOptions } from "./options.js";
+import { DRAW_OPTIONS, NEMESIS_OPTIONS, type GivenOptions, omit, splitSettings, mergeOptions } from "./options.js";
 import type { PlannedTest } from "./plan.js";
+import { PLANNED_KINDS } from "./trials.js";
 
 /** A hazard is a whole kind, or those of its faults in which a parameter has one of these values. */
 const HAZARDOUS: {
@@ -75,7 +77,8 @@ export function listPossibleFaults(planned: PlannedTest, replan: Replan): readon
     });
     const usable = Object.fromEntries(params);
     if (params.some(([, words]) => words.length === 0)) return [];
-    const tried = replan(planned, mergeOptions(loaded.options, { nemesis: kind, set: usable, timeLimit: 1, seed: 0 }));
+    const one = { nemesis: kind, schedule: "intervals", set: usable, timeLimit: 1, seed: 0 };
+    const tried = replan(planned, mergeOptions(loaded.options, one));
     return tried.ok ? { kind, params: usable, keepsClaims: expectsSomething(tried.value.test) } : [];
   });
 }
@@ -83,17 +86,64 @@ export function listPossibleFaults(planned: PlannedTest, replan: Replan): readon
 /** Time for each kind with `--nemesis all`, s. */
 const TURN_S = 3;
 
-/** Replaces `--nemesis all` by the kinds. By default they take turns, because together they would let nothing succeed. */
+/** Replaces `--nemesis all` by the kinds. Drawn ones take turns by default, because together they would let nothing succeed. */
 export function expandAllFaults(calm: PlannedTest, options: GivenOptions, replan: Replan): ParseResult<GivenOptions> {
   // Many databases keep their connections open, and a fault without effect would make the run unknown.
   const possible = listPossibleFaults(calm, replan).filter(({ kind }) => kind !== "slow-close");
   const promised = possible.filter(({ keepsClaims }) => keepsClaims);
   const faults = promised.length > 0 ? promised : possible;
   if (faults.length === 0) return { ok: false, problems: ["--nemesis all: this cluster supports no faults"] };
+  const isDrawn = Object.keys(DRAW_OPTIONS).some((name) => options[name] !== undefined);
   const defaults = {
-    schedule: "cycle",
+    ...(isDrawn && { schedule: "cycle" }),
     timeLimit: Math.max(calm.test.timeLimitMs / 1000, TURN_S * faults.length),
-    set: Object.assign({}, ...faults.map(({ params }) => params)),
+    set: mergeParams(faults.filter(({ kind }) => isDrawn || !PLANNED_KINDS.includes(kind))),
   };
   return { ok: true, value: mergeOptions(defaults, { ...options, nemesis: faults.map(({ kind }) => kind) }) };
+}
+
+const mergeParams = (faults: readonly PossibleFault[]): PossibleFault["params"] =>
+  Object.assign({}, ...faults.map(({ params }) => params));
+
+/**
+ * The kinds of the whole plan: those that every database must survive, the hazards that this one promises to survive, and the
+ * user's own. `calm`: the test without faults.
+ */
+export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
+  const { withFaults = [], withoutFaults: excluded = [] } = calm.database.campaign;
+  const { kinds: supported, reasons, optionReasons } = calm.database.support.faults;
+  const possible = listPossibleFaults(calm, replan);
+  const hazardous: readonly string[] = withFaults.map((hazard) => HAZARDOUS[hazard].kind);
+  const wanted = [...PLANNED_KINDS, ...hazardous, ...calm.faults.map(({ name }) => name)];
+  const usable = possible.filter(({ kind }) => wanted.includes(kind));
+  // A database that promises nothing under faults gets them all the same, so that it does not pass without any.
+  const chosen = usable.some(({ keepsClaims }) => keepsClaims)
+    ? usable.filter(({ keepsClaims }) => keepsClaims)
+    : usable;
+  const explain = (kind: string, { param = "", values = [] }: Partial<(typeof HAZARDOUS)[Hazard]> = {}) => {
+    const found = possible.find((one) => one.kind === kind);
+    const fits = values.length === 0 || values.some((value) => found?.params[param]?.includes(value));
+    if (found !== undefined && chosen.includes(found) && fits) return null;
+    if (found?.keepsClaims === false) return "the database promises nothing under it; see --expect";
+    if (excluded.includes(kind)) return "excluded by campaign.withoutFaults";
+    const missing = DRAWN_KINDS.find((one) => one === kind && !supported.includes(one));
+    if (missing !== undefined) return reasons?.[missing] ?? explainMissingKind(missing, supported);
+    return Object.entries(optionReasons ?? {}).find(([value]) => values.includes(value))?.[1] ?? "not on this cluster";
+  };
+  const untested = [
+    ...PLANNED_KINDS.map((kind) => ({ what: kind, why: explain(kind) })),
+    ...HAZARDS.map((hazard) => ({
+      what: hazard,
+      why: withFaults.includes(hazard)
+        ? explain(HAZARDOUS[hazard].kind, HAZARDOUS[hazard])
+        : "not promised in campaign.withFaults",
+    })),
+  ].filter((one): one is Finding => one.why !== null);
+  const optional = chosen.filter(({ kind }) => hazardous.includes(kind));
+  return {
+    kinds: chosen.map(({ kind }) => kind),
+    set: mergeParams(optional),
+    optional: optional.map(({ kind }) => kind),
+    untested,
+  };
 }

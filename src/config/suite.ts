@@ -9,7 +9,7 @@ import { UsageError } from "../core/usage-error.js";
 import type { Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { type Origin, type LoadedTest, loadDatabase, addParts } from "./load.js";
-import { type Expect, mergeOptions, omit } from "./options.js";
+import { DRAW_OPTIONS, type Expect, mergeOptions, omit } from "./options.js";
 import { planTest, type PlannedTest } from "./plan.js";
 import { findSuiteFile, SUITE_FILES, readConfigFile, locateIn } from "./read-file.js";
 import { isTest, type Test, type TestParts, splitTest } from "./test.js";
@@ -45,7 +45,8 @@ export interface SuiteDefinition {
   readonly retries?: number;
   /** Options of all tests. */
   readonly run?: SuiteOptions;
-  readonly tests: readonly TestDefinition[];
+  /** Default: one test with all trials, or with `run.trials`. */
+  readonly tests?: readonly TestDefinition[];
 }
 
 /**
@@ -96,7 +97,8 @@ const suiteSchema = z.strictObject({
         expected: z.enum(["valid", "invalid"]).optional(),
       }),
     )
-    .min(1, "expected at least one test"),
+    .min(1, "expected at least one test")
+    .optional(),
 });
 
 /** Distance between the seeds of two tests, so that retries of one test do not reuse seeds of the next. */
@@ -145,16 +147,20 @@ async function readSuite(given = ".") {
   const read = await readConfigFile(file);
   if ("problems" in read) throw new UsageError(`invalid suite ${file}:`, read.problems);
   const problems: string[] = [];
-  const report: Report = (path, message) => {
+  // A file that exports one test is a suite too. One that only names a database gets all trials.
+  const isOneTest = isTest(read.data) && Object.keys(read.data).length > 1;
+  const report: Report = (written, message) => {
+    // The test that a suite without tests implies has no place in the file.
+    const path =
+      written[0] === "tests" && !isOneTest && !Object.hasOwn(Object(read.data), "tests") ? written.slice(2) : written;
     const line = read.lineOf(path.filter((part) => typeof part !== "symbol"));
     const place = path
       .map((part, i) => (typeof part === "number" ? `[${part}]` : `${i === 0 ? "" : "."}${String(part)}`))
       .join("");
     problems.push(`${line === null ? "" : `line ${line}: `}${place === "" ? "" : `${place}: `}${message}`);
   };
-  // A file that exports one test is a suite too.
   const parsed = suiteSchema.safeParse(
-    isTest(read.data) ? { tests: [{ name: basename(file, extname(file)), database: read.data }] } : read.data,
+    isOneTest ? { tests: [{ name: basename(file, extname(file)), database: read.data }] } : read.data,
   );
   for (const { path, message } of parsed.error?.issues ?? []) report(path, message);
   const cwd = resolve(dirname(file));
@@ -178,10 +184,14 @@ async function readSuite(given = ".") {
     loaded: await load(suite.database ?? REFERENCE, ["database"]),
     parts: readRun(suite.run, ["run"], report),
   };
+  const hasFaults = ["faults", "trials", ...Object.keys(DRAW_OPTIONS)].some(
+    (name) => common.parts.options[name] !== undefined,
+  );
+  const listed = suite.tests ?? [{ name: "trials", ...(!hasFaults && { run: { trials: "all" } }) }];
   const tests = [];
-  for (const [i, test] of suite.tests.entries()) {
+  for (const [i, test] of listed.entries()) {
     const { name, expected = "valid", unknown = suite.unknown ?? "fail", retries = suite.retries ?? 2 } = test;
-    const first = suite.tests.findIndex((other) => other.name === name);
+    const first = listed.findIndex((other) => other.name === name);
     if (first < i)
       report(["tests", i, "name"], `duplicate name ${JSON.stringify(name)} (already used by tests[${first}])`);
     const base = test.database === undefined ? common.loaded : await load(test.database, ["tests", i, "database"]);
@@ -196,7 +206,15 @@ async function readSuite(given = ".") {
       origin: { database: file, cwd: ".", test: i },
       scheduleFolder: cwd,
     };
-    tests.push({ name, loaded, expect, expected, unknown, retries, line: read.lineOf(["tests", i]) });
+    tests.push({
+      name,
+      loaded,
+      expect,
+      expected,
+      unknown,
+      retries,
+      line: read.lineOf(suite.tests ? ["tests", i] : []),
+    });
   }
   return { file, tests, problems, report };
 }

@@ -53,9 +53,12 @@ export interface Test<F extends string = string> extends Omit<TestOptions, "work
  */
 export const defineTest = <F extends string = never>(test: Test<F>): Test<F> => test;
 
-/** A test has a database, a suite has tests, and a definition has neither. */
+/** A test has a database, and a definition has none. A suite has tests, or what they would share. */
 export const isTest = (data: unknown): data is Test =>
-  typeof data === "object" && data !== null && "database" in data && !("tests" in data);
+  typeof data === "object" &&
+  data !== null &&
+  "database" in data &&
+  !["tests", "run", "retries", "unknown"].some((field) => field in data);
 
 const code = z.custom((value) => typeof value === "function", "expected a function");
 const name = z.string().regex(NODE_NAME, "expected letters, digits and . - _");

@@ -122,9 +122,11 @@ export interface Promised {
 export const HAZARDS = ["power-failure", "file-damage", "disk-errors", "wipe", "clock", "corrupt"] as const;
 export type Hazard = (typeof HAZARDS)[number];
 
+export const FAILOVER_MS = 2000;
+
 /** Which faults a cluster must survive, and how quickly it reacts. */
 export interface Tolerance {
-  /** How long the cluster takes to replace a lost node, ms. Faults are drawn both shorter and longer. Default: 2000. */
+  /** How long the cluster takes to replace a lost node, ms. Trials hold a fault for longer. Default: 2000. */
   readonly failoverMs?: number;
   /** The promises hold under these too. "power-failure" loses what was not synced, on any number of nodes. */
   readonly withFaults?: readonly Hazard[];

@@ -2,6 +2,7 @@
 
 import type { JsonObject } from "../../checker/base/json.js";
 import type { ClaimName } from "../../checker/judge.js";
+import type { Finding } from "../../checker/run/run-record.js";
 import type { CheckableWorkload } from "../../checker/workload/workload.js";
 import type { TimedFault } from "../../nemesis/fault.js";
 import type { FaultParams } from "../../nemesis/schedule/field.js";
@@ -39,6 +40,8 @@ export interface TestSpec {
   readonly rate: number | null;
   /** How long a client waits for a reply. */
   readonly timeoutMs: number;
+  /** How long the database may take to serve again after a trial. Absent: it follows from the failover time and the faults. */
+  readonly recoveryTimeoutMs?: number;
   readonly nemesis: NemesisConfig;
   readonly claims: readonly ClaimName[];
   /** `converges` is claimed too if a node that serves no clients turns out to answer reads. */
@@ -84,6 +87,8 @@ export interface DatabaseInfo {
   readonly weakSettings?: readonly { readonly option: string; readonly reason: string }[];
   /** Whether a node answers reads from its own state. Absent: not known. */
   readonly readsLocally?: boolean;
+  /** Whether a write replaces every value that was acknowledged before it began, whatever model is expected. Absent: not known. */
+  readonly latestWriteWins?: boolean;
   /** Whether a node answers only while it believes that it was elected. Absent: not known. */
   readonly onlyLeaderAnswers?: boolean;
 }
@@ -139,7 +144,7 @@ export interface NemesisConfig {
   readonly intervalMs: number;
   /** The shortest and the longest fault, ms. Absent: about half of the interval. */
   readonly lengthMs?: readonly [number, number];
-  /** How faults are distributed over time. Absent: each kind at its own random intervals. */
+  /** How drawn faults are distributed over time. Absent: they are not drawn, but planned as trials. */
   readonly timing?: NonNullable<ScheduleOptions["timing"]>;
   readonly target?: NonNullable<ScheduleOptions["target"]>;
   readonly after?: NonNullable<ScheduleOptions["after"]>;
@@ -147,8 +152,10 @@ export interface NemesisConfig {
   readonly between?: readonly string[];
   /** Severity of the faults, where it differs from the defaults. */
   readonly params?: FaultParams;
-  /** A pass needs an effect of some kind of fault. Absent: of each kind. */
-  readonly allowIdleKinds?: true;
+  /** As for `--trials`. Absent: those that fit into the time limit. */
+  readonly trials?: readonly string[];
+  /** The kinds that kvtest chose by itself. If one has no effect, it is listed as not tested. Absent: the user asked for all. */
+  readonly optional?: readonly string[];
   /** The file that the schedule was read from. `faults` then lists the kinds that it contains. */
   readonly script?: string;
 }
@@ -156,7 +163,29 @@ export interface NemesisConfig {
 /** The content of `faults.json`. */
 export interface FaultSchedule {
   readonly format: 1;
+  /** Their times leave out the recovery and the read-back after each trial, as does the time limit. */
   readonly faults: readonly TimedFault[];
+  /** In order of time. Absent: the run is one trial. */
+  readonly trials?: readonly Trial[];
+  /** What the trials leave out. */
+  readonly untested?: readonly Finding[];
+}
+
+export const NO_FAULT = "no fault";
+
+/** One situation of a run. It has the faults from `atMs` until the next trial, or until the time limit. */
+export interface Trial {
+  /** In the user's words, such as "leader isolated". */
+  readonly name: string;
+  readonly atMs: number;
+  /** Its faults are written as if this node led. The run swaps it with the node that does. Absent: they hit the nodes that they name. */
+  readonly leader?: string;
+  /** Its time begins when so many writes have been acknowledged, at the latest after the recovery timeout. Absent: at once. */
+  readonly writes?: number;
+  /** It ends before its time when so many writes have been acknowledged during its faults. Absent: it does not. */
+  readonly until?: number;
+  /** max: clients do not wait between operations. fill: the same, and each write of a register has a new key. Absent: as in the test. */
+  readonly load?: "max" | "fill";
 }
 
 /** Everything that decides what a run does, besides code. */

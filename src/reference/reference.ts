@@ -209,6 +209,7 @@ export function describeReferenceStore({ protocol, nodes, bug, given }: StoreCon
     hasOwnClient: true,
     // Nothing is known about a store with a planted bug.
     weakSettings: bug === undefined ? mode.listWeakSettings(protocol, nodes.length) : [],
+    latestWriteWins: protocol.mode !== "gossip" || !["none", "counter"].includes(protocol.versioning),
     readsLocally: mode.readsLocally === true,
     onlyLeaderAnswers: modeOf(protocol).leadership(protocol) === "elected" && mode.readsAnywhere?.(protocol) !== true,
   };

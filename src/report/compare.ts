@@ -106,6 +106,7 @@ const IGNORED: ReadonlySet<string> = new Set([
   "database.keyPrefix",
   "database.weakSettings",
   "database.readsLocally",
+  "database.latestWriteWins",
   "database.onlyLeaderAnswers",
   "workload.isBuiltIn",
   "workload.description",

@@ -40,6 +40,7 @@ export function describeSubject(config: RunConfig, verdict: RunVerdict | null = 
   );
   // The run may have found nodes that serve no clients but answer reads.
   if (verdict?.claims.includes("converges") === true) named.push("converges");
+  if (verdict?.claims.includes("durable") === true) named.push("durable");
   const { name, title = name, version, description } = database;
   return {
     database: title,

@@ -173,16 +173,15 @@ const figures = z.object({
   throughput: measured,
   latency: latencySchema.nullable(),
   availability: measured,
-  unavailableMs: measured,
   longestOutageMs: measured,
 });
-const places = z.array(
-  z.object({ name: z.string(), durationMs: z.number(), availability: measured, latency: latencySchema.nullable() }),
-);
+const service = z.object({ name: z.string(), availability: measured, longestOutageMs: measured });
+const places = z.array(service.extend({ latency: latencySchema.nullable() }));
 const kindFigures = figures.extend({
   duringFaults: figures.nullable(),
   outsideFaults: figures.nullable(),
   outages: z.array(timeRange),
+  trials: z.array(service.extend({ nodes: places })),
   nodes: places,
   datacenters: places,
   windows: z.array(timeRange.extend({ latency: latencySchema })),

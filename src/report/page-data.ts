@@ -221,6 +221,8 @@ const CHECK_NAMES: { readonly [checker: string]: string } = {
   fresh: "Stale reads",
   converges: "Convergence",
   intact: "Keys and values",
+  durable: "Durability",
+  recovered: "Recovery",
   "not-vacuous": "Faults took effect",
   survived: "Nodes survived",
   completed: "Tested to the end",
@@ -304,7 +306,10 @@ const summarize = (input: ReportInput, context: SummaryContext): Summary => {
     return {
       title: main === undefined ? "" : propertyOf(main, context),
       what: [`${held}${throughFaults(context.recorded)}.`],
-      why: describeRest(context),
+      why: [
+        ...describeRest(context),
+        ...required.flatMap(({ checker, because }) => (checker === "completed" ? ` ${because}` : [])),
+      ],
     };
   }
   const undecided = required.filter(({ status }) => status === "unknown");

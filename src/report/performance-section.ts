@@ -8,6 +8,7 @@ import {
   OPERATION_KINDS,
   type PerformanceDetails,
   type PlaceFigures,
+  type Service,
 } from "../../checker/run/performance-details.js";
 import { describeFigures, FEW_SAMPLES_NOTE, formatLatency, NOT_MEASURED } from "../../checker/run/performance-text.js";
 import { formatDuration, formatNumber, formatPercent, formatRate, truncate } from "./chart/format.js";
@@ -23,12 +24,12 @@ export function renderPerformance(details: PerformanceDetails): Html {
     return figures === null ? [] : { kind, name: NAMES[kind], figures };
   });
   const hasDueTimes = kinds.some(({ figures }) => figures.unsent !== null);
-  const renderPlaces = (title: string, time: string, of: (figures: KindFigures) => readonly PlaceFigures[]): Html =>
+  const renderPlaces = (title: string, of: (figures: KindFigures) => readonly PlaceFigures[]): Html =>
     kinds.every(({ figures }) => of(figures).length < 2)
       ? EMPTY_HTML
       : renderTable(
           title,
-          [time, "Available", ...STATISTICS],
+          ["Served", "Longest outage", ...STATISTICS],
           kinds.flatMap(({ name, figures }) => of(figures).map((place) => listPlace(name, place))),
         );
   return html`<section id="performance" aria-labelledby="performance-title">
@@ -38,27 +39,17 @@ export function renderPerformance(details: PerformanceDetails): Html {
     ({ kind, name, figures }) =>
       html`<h3>${name} <span class="note">${describeFigures(figures)}</span></h3><div id="${kind}-latency" class="latency" role="img" aria-label="Latency of ${kind}s over time"></div><div id="${kind}-throughput" class="throughput" role="img" aria-label="${name} per second over time"></div>`,
   )}<div id="plots-cursor" hidden></div></div>
+${kinds.map(({ name, figures }) => renderTrials(name, figures))}
 ${renderTable(
   "During and outside faults",
-  [
-    "Time",
-    "Available",
-    "Longest outage",
-    ...STATISTICS,
-    "Throughput",
-    "OK",
-    "Rejected",
-    "Failed",
-    "Unknown",
-    "Not sent",
-  ],
+  ["Time", "Served", "Longest outage", ...STATISTICS, "Throughput", "OK", "Rejected", "Failed", "Unknown", "Not sent"],
   kinds.flatMap(({ name, figures }) => [
     ...listPeriod(name, figures),
     ...listPeriod(`${name} during faults`, figures.duringFaults),
     ...listPeriod(`${name} outside faults`, figures.outsideFaults),
   ]),
 )}
-<p class="note">&gt; falls among timeouts, or the next fault came first. ${FEW_SAMPLES_NOTE}. Available: the share of the time in which the average client was served. Not sent: due, but no client was free. An operation counts for every fault that it overlaps. The final reads are not included.</p>
+<p class="note">&gt; falls among timeouts, or the next fault came first. ${FEW_SAMPLES_NOTE}. Served: the share of the due operations that succeeded, without rejected ones. Outage: a time without a success. Not sent: due, but no client was free. An operation counts for every fault that it overlaps. What kvtest reads back after a trial is not included.</p>
 ${renderTable(
   "By fault",
   ["Began", "Lasted", ...kinds.flatMap(({ name }) => [`${name}: outage`, `${name}: time to recover`])],
@@ -69,8 +60,8 @@ ${renderTable(
     ...kinds.flatMap(({ kind }) => listImpact(fault[kind])),
   ]),
 )}
-${renderPlaces("By data centre of the client", "Time", ({ datacenters }) => datacenters)}
-${renderPlaces("By node", "Asked for", ({ nodes }) => nodes)}
+${renderPlaces("By data centre of the client", ({ datacenters }) => datacenters)}
+${renderPlaces("By node", ({ nodes }) => nodes)}
 </section>`;
 }
 
@@ -98,12 +89,32 @@ function listPeriod(name: string, figures: Figures | null): readonly (readonly s
   ];
 }
 
-const listPlace = (kind: string, { name, durationMs, availability, latency }: PlaceFigures): readonly string[] => [
+const listPlace = (kind: string, { name, longestOutageMs, availability, latency }: PlaceFigures): readonly string[] => [
   `${kind}, ${truncate(name, 40)}`,
-  formatDuration(durationMs),
   orUnmeasured(availability, formatPercent),
+  orUnmeasured(longestOutageMs, formatDuration),
   ...listLatency(latency),
 ];
+
+/** A row for each trial, with a column for each node. */
+function renderTrials(kind: string, { trials, nodes }: KindFigures): Html {
+  const names = nodes.slice(0, NODES_MAX).map(({ name }) => name);
+  const format = (service: Service | undefined): string =>
+    service === undefined
+      ? "not asked"
+      : `${service.availability === null ? "" : `${formatPercent(service.availability)}, `}${orUnmeasured(service.longestOutageMs, formatDuration)}`;
+  return renderTable(
+    `${kind} by trial: served, longest outage`,
+    ["All nodes", ...names.map((name) => truncate(name, 20))],
+    (trials.length < 2 ? [] : trials).map((trial) => [
+      truncate(trial.name, 60),
+      format(trial),
+      ...names.map((name) => format(trial.nodes.find((node) => node.name === name))),
+    ]),
+  );
+}
+
+const NODES_MAX = 12;
 
 /** The outage, and the time to recover. */
 export const listImpact = (impact: FaultImpact | null): readonly [string, string] =>

@@ -158,8 +158,10 @@ const describeVerdict = (verdict: Verdict<unknown>, context: Context): readonly 
       : verdict.checker === "isolation"
         ? (isolation?.anomalies ?? []).map((each) => describeAnomaly(each, context))
         : verdict.checker === "converges" && converges !== null
-          ? describeDivergence(converges, context)
-          : [];
+          ? describeDivergence({ ...converges, lost: [] }, context)
+          : verdict.checker === "durable" && converges !== null
+            ? describeDivergence({ ...converges, disagreements: [], phantoms: [] }, context)
+            : [];
   const violations = found.length > 0 ? found : [describeWitness(verdict, context)];
   const { suspicion } = verdict;
   const prefix = context.input.config?.database.keyPrefix;
@@ -661,7 +663,7 @@ const describeDivergence = (
     };
   };
   const wait = readRunRecord(history)?.wait ?? null;
-  const why = wait?.outcome === "stalled" ? [describeStall(wait.waitedMs)] : [];
+  const why = wait?.outcome === "stalled" ? [describeStall(wait)] : [];
   const base = { ...NOTHING_KNOWN, checker: "converges", time, why: [] } as const;
   return [
     ...lost.slice(0, DISAGREEMENTS_MAX).map(({ key, value, invoked }): IllustratedViolation => {
@@ -675,7 +677,7 @@ const describeDivergence = (
       ];
       const missed = op === null ? null : accessOf(toShownOperation(op), value);
       return {
-        violation: { ...base, pattern: "lost write", key, operations: [invoked], what, missed },
+        violation: { ...base, checker: "durable", pattern: "lost write", key, operations: [invoked], what, missed },
         picture: replicasOf(key),
       };
     }),
@@ -729,6 +731,7 @@ const describeValues = (replicas: readonly { readonly node: string; readonly val
 const PATTERNS: { readonly [checker: string]: string } = {
   intact: "changed data",
   fresh: "stale read",
+  recovered: "did not recover",
   consistency: "consistency model violated",
   echo: "wrong reply",
   kafka: "wrong messages",

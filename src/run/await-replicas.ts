@@ -2,7 +2,8 @@
  * Reads the state of every replica until they agree.
  *
  * A timeout alone proves nothing: TCP retransmits late after a long partition, and a replica may have much to catch up on. So
- * replicas have diverged only if a new write (a probe) has reached all of them and they then stay different.
+ * kvtest writes new keys (probes). A replica has diverged if it gets them and still lacks old writes, or if it stays without
+ * them for as long as a recovery may take.
  */
 
 import { isArray, type Json, type JsonObject } from "../../checker/base/json.js";
@@ -31,6 +32,8 @@ export interface AwaitReplicasOptions {
   readonly firstProcess: number;
   /** How long to wait without any progress, ms. */
   readonly timeoutMs: () => number;
+  /** The same while new writes do not reach every replica. */
+  readonly recoveryMs: () => number;
   readonly history: HistoryWriter;
   readonly tracker: RunTracker;
   readonly time: Time;
@@ -79,16 +82,18 @@ export async function awaitReplicas(options: AwaitReplicasOptions): Promise<Omit
       const hasResumed: boolean = !isReplicating && probes.some((keys) => keys.every(hasArrived));
       isReplicating ||= hasResumed;
       if (hasResumed || changes.includes(true)) progressMs = time.nowMs();
-      if (roundMs - progressMs >= Math.min(timeoutMs(), isReplicating && areEqual ? LOST_AFTER_MS : Infinity)) {
-        const behind = readers.filter((reader) => probes.at(-2)?.some((key) => !reader.probes.has(key)) === true);
-        return isReplicating && !tracker.hasCrash
-          ? end("stalled")
-          : end(
-              "not-replicating",
-              behind.map(({ node }) => node),
-            );
+      const waitMs = isReplicating ? Math.min(timeoutMs(), areEqual ? LOST_AFTER_MS : Infinity) : options.recoveryMs();
+      if (roundMs - progressMs >= waitMs) {
+        if (tracker.isDecided || probes.length === 0) return end("not-replicating");
+        // The latest probes have not been looked for yet.
+        const missed = isReplicating ? [] : (probes.at(-2) ?? probes[0]!).filter((key) => !hasArrived(key));
+        const behind = readers.filter((reader) => missed.some((key) => !reader.probes.has(key)));
+        return end(
+          "stalled",
+          behind.map(({ node }) => node),
+        );
       }
-      if (roundMs - startMs > TIMEOUTS_MAX * timeoutMs()) return end("changing");
+      if (roundMs - startMs > TIMEOUTS_MAX * timeoutMs() + options.recoveryMs()) return end("changing");
       if (!isRepaired && roundMs - progressMs >= REST_MS) {
         isRepaired = true;
         await options.repair();

@@ -115,6 +115,7 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
           ...requiredModels(run.config),
           isRun: true,
           convergesIfReadable: expected === null,
+          latestWriteWins: run.config.database.latestWriteWins,
           unpromised: expected === null ? run.config.unpromised : undefined,
           trustClient: run.config.database.hasOwnClient,
           availability: run.config.database.availability,

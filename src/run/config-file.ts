@@ -58,6 +58,7 @@ const database = z.strictObject({
     .array(z.strictObject({ option: text, reason: text }))
     .readonly()
     .exactOptional(),
+  latestWriteWins: z.boolean().exactOptional(),
   readsLocally: z.boolean().exactOptional(),
   onlyLeaderAnswers: z.boolean().exactOptional(),
 });
@@ -134,12 +135,14 @@ const runConfig = z.strictObject({
   operations: z.int().positive().exactOptional(),
   rate: z.number().nonnegative().max(1e6).nullable(),
   timeoutMs: z.number().positive().max(600_000),
+  recoveryTimeoutMs: z.number().positive().max(DAY_MS).exactOptional(),
   nemesis: z.strictObject({
     faults: z.array(nodeName).readonly(),
     own: z.array(nodeName).readonly().exactOptional(),
     partitions: z.array(z.enum(PARTITION_SHAPES)).readonly(),
     intervalMs: z.number().positive().max(DAY_MS),
-    allowIdleKinds: z.literal(true).exactOptional(),
+    trials: words.exactOptional(),
+    optional: z.array(nodeName).readonly().exactOptional(),
     lengthMs: z
       .tuple([z.number().min(1), z.number().min(1)])
       .readonly()
@@ -162,6 +165,28 @@ const runConfig = z.strictObject({
   command,
   suite: z.strictObject({ file: text, test: text }).exactOptional(),
 });
+
+/** What `faults.json` has besides the faults. */
+export const describeTrials = (nodes: readonly string[]) =>
+  z.object({
+    trials: z
+      .array(
+        z.strictObject({
+          name: text,
+          atMs: z.number().min(0).max(DAY_MS),
+          leader: z.enum(nodes).exactOptional(),
+          writes: z.int().positive().exactOptional(),
+          until: z.int().positive().exactOptional(),
+          load: z.enum(["max", "fill"]).exactOptional(),
+        }),
+      )
+      .refine(
+        (all) => all[0]?.atMs === 0 && all.every(({ atMs }, i) => i === 0 || atMs > all[i - 1]!.atMs),
+        "expected ascending times from 0",
+      )
+      .exactOptional(),
+    untested: z.array(z.strictObject({ what: text, why: text })).exactOptional(),
+  });
 
 export function parseConfigFile(text: string): ParseResult<RunConfig> {
   let json: unknown;

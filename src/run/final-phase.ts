@@ -1,50 +1,30 @@
-/** The operations after the last fault, which show that the database still works and what it has kept. */
+/** The reads after a trial, which show what the database has kept. */
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import type { Generator } from "../workload/generator.js";
-import { pace } from "../workload/pacing.js";
 import type { Workload } from "../workload/workload.js";
 import { type InterpretOptions, interpret } from "./interpreter.js";
 import type { RunTracker } from "./run-tracker.js";
 
-export interface FinalPhase extends Required<Omit<InterpretOptions, "generator">> {
+export interface FinalPhase extends Required<Omit<InterpretOptions, "generator" | "startNs">> {
   readonly tracker: RunTracker;
   /** How long to keep trying without any progress, ms. */
   readonly timeoutMs: () => number;
 }
 
-/** Operations per second. High, because a healthy database needs only a few operations. */
-const SERVICE_RATE = 200;
-
-/** Continues the workload until a write has succeeded and every node has served its clients. */
-export async function awaitService(phase: FinalPhase, workload: Generator): Promise<void> {
-  const { tracker } = phase;
-  const served = new AbortController();
-  let missing = tracker.countMissingService();
-  await runWhileProgressing(
-    { ...phase, signal: AbortSignal.any([phase.signal, served.signal]) },
-    pace(SERVICE_RATE, workload),
-    () => {
-      const before = missing;
-      missing = tracker.countMissingService();
-      if (missing === 0) served.abort();
-      return missing < before;
-    },
-  );
-}
-
-/** Runs the final reads, and records it if all of them have succeeded. */
-export async function runFinalReads(phase: FinalPhase, reads: Generator): Promise<void> {
+/** Resolves with the reads that still failed when the time was up; null if all reads have succeeded. */
+export async function runReads(phase: FinalPhase, reads: Generator): Promise<readonly OpEvent[] | null> {
   const threadCount = phase.threads.processes.length;
-  const failing = new Set<number>();
-  const isComplete = await runWhileProgressing(phase, reads, ({ type, process }) => {
+  const failing = new Map<number, OpEvent>();
+  const isComplete = await runWhileProgressing(phase, reads, (event) => {
+    const { type, process } = event;
     if (type === "ok") failing.delete(process % threadCount);
-    else failing.add(process % threadCount);
+    else failing.set(process % threadCount, event);
     return type === "ok";
   });
-  if (isComplete && failing.size === 0) phase.history.record("final-reads", null);
+  return isComplete && failing.size === 0 ? null : [...failing.values()];
 }
 
 const READ_INTERVAL_MS = 200;
@@ -96,7 +76,7 @@ async function runWhileProgressing(
     if (isProgress(event)) progressMs = time.nowMs();
   };
   try {
-    await interpret({ ...phase, generator, signal });
+    await interpret({ threads: phase.threads, history: phase.history, time, generator, signal });
     return !signal.aborted;
   } finally {
     cancel();

@@ -18,6 +18,8 @@ export interface InterpretOptions {
   readonly signal: AbortSignal;
   /** Default: real time. */
   readonly time?: Time;
+  /** The time of the history that is 0 for the generator, ns. Default: now. */
+  readonly startNs?: number;
 }
 
 /** The client threads of a run, and the current process of each. They are kept between the phases of a run. */
@@ -48,6 +50,11 @@ export class ClientThreads {
     this.clients[thread]?.close();
     this.clients[thread] = null;
     this.processes[thread] = (this.processes[thread] ?? 0) + this.#count;
+  }
+
+  /** Thread i goes on as process `first` + i. */
+  renumber(first: number): void {
+    for (const thread of this.processes.keys()) this.processes[thread] = first + thread;
   }
 
   close(): void {
@@ -89,7 +96,7 @@ class Interpreter {
     this.#resolve = resolve;
     this.#reject = reject;
     this.#busy = options.threads.processes.map(() => false);
-    this.#startNs = options.history.now();
+    this.#startNs = options.startNs ?? options.history.now();
     this.#exhausted = options.signal.aborted;
     options.signal.addEventListener("abort", this.#onAbort, { once: true });
   }

@@ -24,6 +24,7 @@ export function createJudgeOptions(
     claims,
     checkers: [...listRecordedCheckers(config, checkers), ...limits.map(createLimitChecker)],
     isRun: true,
+    latestWriteWins: config.database.latestWriteWins,
     unpromised: config.unpromised,
     allowVacuous,
     availability: config.database.availability,

@@ -5,7 +5,6 @@ import type { Checker, RunVerdict } from "../../checker/judge.js";
 import type { ConvergenceDetails } from "../../checker/run/convergence-details.js";
 import { OPERATION_KINDS, type OperationKind } from "../../checker/run/performance-details.js";
 import { measurePerformance, selectOperations } from "../../checker/run/performance.js";
-import { OUTAGE_MIN_MS } from "../../checker/run/samples.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
 import { findDetails } from "../../checker/verdict.js";
 import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
@@ -66,13 +65,6 @@ function compareLowerBound(limit: Limit, least: number, why: string): LimitResul
   const isUpperLimit = limit.comparison !== ">" && limit.comparison !== ">=";
   const holds = least < limit.bound ? null : !isUpperLimit;
   return { holds, value: least, explanation: `${describeValue(limit, least, "> ")} (${why})` };
-}
-
-/** Shorter waits count as latency, so a limit below that can be refuted, but not confirmed. */
-function compareOutage(limit: Limit, found: number | string): LimitResult {
-  const result = compare(limit, found);
-  if (result.holds !== true || limit.bound >= OUTAGE_MIN_MS || limit.comparison.startsWith(">")) return result;
-  return undecided(`waits below ${OUTAGE_MIN_MS} ms are not measured as outages; limit the latency instead, with max`);
 }
 
 /** Replicas are read in rounds, so they agreed at some time between the last round that differed and the next one. */
@@ -158,18 +150,19 @@ function measureKind(
       return compareLowerBound(limit, longest, "not all clients were served again");
     return known.some(({ isCut }) => isCut === true)
       ? compareLowerBound(limit, longest, "not all clients were served before the next fault")
-      : compareOutage(limit, longest);
+      : compare(limit, longest);
   }
   const figures = selection.measure(during);
   if (figures === null) return undecided(noPeriod);
   const { ok, fail, info, unsent, latency } = figures;
-  if (metric === "unsent") {
+  if (metric === "unsent" || metric === "availability") {
     if (unsent === null) return undecided(`${notMeasured}: the history has no due times`);
     if (f !== undefined) return undecided("unsent operations are counted only as reads and writes");
+    if (metric === "availability") return compare(limit, figures.availability ?? notMeasured);
     return compare(limit, ok + fail + info + unsent === 0 ? notMeasured : unsent / (ok + fail + info + unsent));
   }
-  if (metric === "outage") return compareOutage(limit, figures.longestOutageMs ?? notMeasured);
-  if (metric === "throughput" || metric === "availability") return compare(limit, figures[metric] ?? notMeasured);
+  if (metric === "outage") return compare(limit, figures.longestOutageMs ?? notMeasured);
+  if (metric === "throughput") return compare(limit, figures.throughput ?? notMeasured);
   if (latency === null) return undecided(`${notMeasured}: none succeeded or timed out`);
   const { ms, isLowerBound, hasFewSamples } = latency[metric];
   const result = isLowerBound ? compareLowerBound(limit, ms, "timeouts") : compare(limit, ms);

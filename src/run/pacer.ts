@@ -1,5 +1,5 @@
 /**
- * Sets the rate of the main phase, so that reads and writes each keep their own.
+ * Sets the rate of the clients, so that reads and writes each keep their own.
  *
  * Operations are due at even intervals, each for a client that is drawn at random. If all clients shared one queue, readers
  * would take over the rate of blocked writers, and an outage of writes would look like higher throughput. So an operation
@@ -14,11 +14,8 @@ import type { Generator, GeneratorContext, GeneratorStep, Invocation } from "../
 import { DONE_STEP, pendingUntil } from "../workload/step.js";
 
 export interface PacerOptions {
-  /** Operations per second of all clients. */
-  readonly rate: number;
   readonly clients: number;
   readonly seed: number;
-  readonly timeLimitMs: number;
   readonly kindOf: (op: Pick<Invocation, "f" | "value">) => OperationKind;
   /**
    * Whether operations that are not sent may be left out of the generator. Only then can reads overtake blocked writes.
@@ -48,11 +45,16 @@ type OpStep = Extract<GeneratorStep, { kind: "op" }>;
 /** Unlike other generators it changes in place: the caller must invoke every operation that it returns. */
 export class Pacer implements Generator {
   readonly #options: PacerOptions;
-  readonly #waitNs: number;
+  /** Operations per second of all clients; null: as many as possible. */
+  #rate: number | null = null;
+  #countsUnsent = false;
+  #waitNs = 0;
   #child: Generator;
   #isDone = false;
   #context: GeneratorContext | null = null;
-  #startNs = 0;
+  /** When operation `#firstDue` was due. Null: at the next call. */
+  #startNs: number | null = null;
+  #firstDue = 0;
   #dueCount = 0;
   /** By thread: the due times of the operations that wait for it, and its latest operation. */
   readonly #waiting: number[][];
@@ -67,13 +69,19 @@ export class Pacer implements Generator {
   constructor(child: Generator, options: PacerOptions) {
     this.#child = child;
     this.#options = options;
-    this.#waitNs = Math.max(WAIT_MIN_NS, (1e9 * options.clients) / options.rate);
     this.#waiting = Array.from({ length: options.clients }, () => []);
   }
 
   next(context: GeneratorContext): GeneratorStep {
-    if (this.#context === null) this.#startNs = context.time;
+    this.#startNs ??= context.time;
     this.#context = context;
+    if (this.#rate === null) {
+      const step = this.#child.next(context);
+      if (step.kind === "op" && step.op.time > context.time) return pendingUntil(step.op.time);
+      if (step.kind === "done") return step;
+      this.#child = step.next ?? this.#child;
+      return { ...step, next: this };
+    }
     if (context.time - this.#reportedNs >= REPORT_NS) this.#report(context.time);
     this.#enqueue(context.time);
     const step = this.#expire(context) ?? this.#send(context);
@@ -88,7 +96,7 @@ export class Pacer implements Generator {
       const sent = { index: event.index, kind: this.#options.kindOf(event), endNs: Number.POSITIVE_INFINITY };
       this.#latest[thread] = this.#latestOfKind[sent.kind] = sent;
       this.#open[sent.kind]++;
-      // Events count from the start of the run, generators from the start of the phase.
+      // Events count from the start of the run, generators from their first operation.
       this.#offsetNs = event.time - this.#context!.time;
     } else {
       const sent = this.#latest[thread]!;
@@ -99,18 +107,24 @@ export class Pacer implements Generator {
     return this;
   }
 
-  /** Reports the rest. `hasTimeLimitPassed`: what was due until then counts, although no client asked for it. */
-  finish(hasTimeLimitPassed: boolean): void {
-    if (hasTimeLimitPassed && !this.#isDone && this.#context !== null) {
-      const time = this.#startNs + this.#options.timeLimitMs * 1e6 - 1;
+  /**
+   * Continues at another rate. What was due until `nowNs`, a time of the history, counts although no client asked for it.
+   * `countsUnsent`: whether the new rate is a demand on the database.
+   */
+  setRate(rate: number | null, nowNs: number, countsUnsent: boolean): void {
+    if (this.#countsUnsent && this.#rate !== null && this.#startNs !== null && !this.#isDone) {
+      const time = nowNs - this.#offsetNs - 1;
       this.#enqueue(time);
-      this.#expire({ ...this.#context, time, free: [] });
+      this.#expire({ ...this.#context!, time, free: [] });
     }
     this.#report(0);
+    for (const waiting of this.#waiting) waiting.length = 0;
+    [this.#rate, this.#countsUnsent, this.#startNs, this.#firstDue] = [rate, countsUnsent, null, this.#dueCount];
+    this.#waitNs = Math.max(WAIT_MIN_NS, (1e9 * this.#options.clients) / (rate ?? Infinity));
   }
 
   #dueNs(n: number): number {
-    return this.#startNs + Math.round((n * 1e9) / this.#options.rate);
+    return this.#startNs! + Math.round(((n - this.#firstDue) * 1e9) / this.#rate!);
   }
 
   /** The two halves of the clients take turns, because some workloads write with one and read with the other. */
@@ -185,7 +199,7 @@ export class Pacer implements Generator {
   }
 
   #countUnsent(kind: OperationKind, blocker = this.#latestOfKind.read ?? this.#latestOfKind.write): void {
-    if (blocker === undefined) return;
+    if (blocker === undefined || !this.#countsUnsent) return;
     const counts = this.#unsent.get(blocker.index) ?? { read: 0, write: 0 };
     counts[kind]++;
     this.#unsent.set(blocker.index, counts);

@@ -1,14 +1,15 @@
-/** The phases of a run: clients under faults, recovery, and the evidence that the database still works and lost nothing. */
+/** The phases of a run: a series of trials, each with a read-back, and the evidence that the database lost nothing. */
 
+import { setMaxListeners } from "node:events";
 import { uniformIndex } from "../../checker/base/random.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { DataCoverage, Load, NodeExit } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
 import type { UndoJournal } from "../../nemesis/index.js";
-import { poll, sleepUntil } from "../../nemesis/timeout.js";
+import { sleepUntil } from "../../nemesis/timeout.js";
 import { NodeStartError } from "../cluster/node.js";
-import type { Client } from "../core/client.js";
-import type { ClusterClients, RunnableTest } from "../core/database.js";
+import type { Client, Completion } from "../core/client.js";
+import { type ClusterClients, FAILOVER_MS, type RunnableTest } from "../core/database.js";
 import { datacenterOf, homeOfThread } from "../core/datacenters.js";
 import { findConvergenceLimit } from "../core/expectation.js";
 import type { RunObserver } from "../core/observer.js";
@@ -22,13 +23,14 @@ import { replaceOps } from "../workload/replace.js";
 import { emptyGenerator } from "../workload/step.js";
 import type { TxnMapping } from "../workload/txn.js";
 import type { WorkloadParameters, Workload } from "../workload/workload.js";
-import { awaitReplicas } from "./await-replicas.js";
+import { awaitReplicas, PROBE_PREFIX } from "./await-replicas.js";
 import { addCustomFaults } from "./custom-faults.js";
-import { awaitService, type FinalPhase, readUntilConverged, runFinalReads } from "./final-phase.js";
+import { type FinalPhase, readUntilConverged, runReads } from "./final-phase.js";
 import type { HistoryWriter } from "./history-writer.js";
 import { ClientThreads } from "./interpreter.js";
-import { runMainPhase } from "./main-phase.js";
-import { RunTracker } from "./run-tracker.js";
+import { Pacer } from "./pacer.js";
+import { nameService, RunTracker } from "./run-tracker.js";
+import { restartsAll, runTrial, splitIntoTrials, type TrialContext, watchTime } from "./trial.js";
 
 export interface RunContext extends RunnableTest {
   readonly cluster: TestCluster;
@@ -39,66 +41,151 @@ export interface RunContext extends RunnableTest {
   readonly data?: DataCoverage;
   readonly history: HistoryWriter;
   readonly signal: AbortSignal;
-  /** When aborted, the main phase ends early and the other phases follow. */
+  /** When aborted, the current trial ends early and the final phase follows. */
   readonly endMainPhase: AbortSignal;
   readonly observer: RunObserver;
 }
 
-/** Runs all phases. The history contains their events afterwards. */
-export async function runPhases(context: RunContext): Promise<void> {
-  const { test: config, schedule, cluster, clients, workload, history, observer } = context;
-  const { seed, concurrency, timeLimitMs } = config;
+/** Runs all trials and the final phase. The history contains their events afterwards. */
+export async function runPhases(given: RunContext): Promise<void> {
+  const { test: config, schedule, cluster, clients, workload, history, observer } = given;
+  const { seed, concurrency, nemesis } = config;
   const { homes } = clients;
-  const signal = cluster.failed === undefined ? context.signal : AbortSignal.any([context.signal, cluster.failed]);
+  const { time } = cluster;
+  const signal = AbortSignal.any([given.signal, ...(cluster.failed ? [cluster.failed] : [])]);
+  // The wait for each node adds a listener.
+  setMaxListeners(0, signal);
+  const trials = splitIntoTrials(given);
+  const timeLimitMs = Math.min(config.timeLimitMs, trials.length > 1 ? KEY_PERIOD_MS : Infinity);
   const parameters = { seed, concurrency, homes: homes.length, timeLimitMs };
   const plan = {
     faults: schedule.faults.map(({ id }) => id),
     serving: clients.serving === "each" ? homes.slice(0, concurrency) : [],
-    allowIdleFaults: cluster.allowsIdleFaults === true,
-    ...(config.nemesis.allowIdleKinds && { allowIdleKinds: true }),
+    optional: cluster.allowsIdleFaults === true ? nemesis.faults : (nemesis.optional ?? []),
+    ...given.data,
+    untested: [...(schedule.untested ?? []), ...(given.data?.untested ?? [])],
     seesExits: cluster.watchExits !== undefined,
     ...(workload.operations && { operations: workload.operations }),
     load: describeLoad(config, homes),
   };
   const tracker = new RunTracker(workload, plan);
-  history.listen((event) => tracker.add(event));
-  history.record("start", { ...plan, ...context.data });
+  const enough = new AbortController();
+  history.listen((event) => {
+    tracker.add(event);
+    if (tracker.succeeded.operations === config.operations) enough.abort();
+  });
+  history.record("start", plan);
   const recordExit = (exit: NodeExit): void => {
     history.record("exit", exit);
-    tracker.hasCrash ||= exit.allowed === null && exit.state === "running";
+    tracker.isDecided ||= exit.allowed === null && exit.state === "running";
   };
-  for (const exit of context.exits ?? []) recordExit(exit);
+  for (const exit of given.exits ?? []) recordExit(exit);
   const stopWatching = cluster.watchExits?.(recordExit);
-  const threads = new ClientThreads(concurrency, (thread) =>
-    clients.open(homeOfThread(homes, thread), workload.mapping ?? null),
-  );
+  const { mapping = null } = workload;
+  const threads = new ClientThreads(concurrency, (thread) => clients.open(homeOfThread(homes, thread), mapping));
+  let probes = 0;
+  const probe = (node: string, key = `${PROBE_PREFIX}W${homes.indexOf(node)}`): Promise<Completion> =>
+    writeProbe(clients.open(node, mapping && microOpMapping), key, mapping, --probes);
+  const leaders = isLeaderWatched(given) ? watchLeader(cluster) : null;
   try {
     await connectClients(threads);
-    observer.phase("run", `${config.timeLimitMs / 1000} s`);
-    const main = config.rate === 0 ? emptyGenerator : createMainGenerator(context, parameters);
-    const system = addCustomFaults(cluster, context.faults);
-    const leaders = isLeaderWatched(context) ? watchLeader(cluster) : null;
-    const rest = await runMainPhase({ ...context, config, signal, cluster: { system, time: cluster.time } }, threads, {
-      main,
-      kindOf: ({ f, value }) => (effectsOf(f, value, plan.operations).writes ? "write" : "read"),
-      maySkip: workload.check !== undefined,
-    }).finally(() => leaders?.stop());
+    const canProbe = isRegister(config.workload) && clients.state !== "none" && config.rate !== 0;
+    const writers = await findWriters(canProbe ? plan.serving : [], probe);
+    const main = config.rate === 0 ? emptyGenerator : createMainGenerator(given, parameters);
+    const context = {
+      ...given,
+      signal,
+      endMainPhase: AbortSignal.any([given.endMainPhase, enough.signal]),
+      threads,
+      tracker,
+      time,
+      system: addCustomFaults(cluster, given.faults),
+      pacer: new Pacer(main, {
+        clients: concurrency,
+        seed,
+        kindOf: ({ f, value }) => (effectsOf(f, value, plan.operations).writes ? "write" : "read"),
+        maySkip: workload.check !== undefined,
+        onUnsent: (entries) => history.record("unsent", entries),
+      }),
+      startNs: history.now(),
+      serving: plan.serving,
+      writers,
+      probe,
+      recoveryMs: () => (tracker.isDecided ? DECIDED_TIMEOUT_MS : chooseRecoveryTimeout(given, tracker)),
+      timeoutMs: () => (tracker.isDecided ? DECIDED_TIMEOUT_MS : chooseTimeout(given, tracker)),
+    };
+    let earlierKeys: readonly string[] = [];
+    for (const trial of trials) {
+      if (!(await runTrial(context, trial)) || trial === trials.at(-1)) break;
+      // Reading other objects may change them, or mean the end to their checkers.
+      if (!isRegister(config.workload) || workload.final === undefined) continue;
+      const own = [...tracker.recentKeys];
+      history.record("read-back", null);
+      const keys = restartsAll(trial, config.nodes) ? tracker.keys : new Set([...earlierKeys, ...own]);
+      if (!(await readBack(context, workload.final([...keys], parameters)))) break;
+      earlierKeys = own;
+      tracker.recentKeys.clear();
+    }
+    leaders?.stop();
     if (!signal.aborted) {
       history.record("final", leaders && { leaderChanges: leaders.count() });
-      const timeoutMs = () => (tracker.hasCrash ? AFTER_CRASH_TIMEOUT_MS : chooseTimeout(context, tracker));
-      const phase: FinalPhase = { threads, history, time: cluster.time, signal, tracker, timeoutMs };
-      observer.phase("recover", "");
-      observer.phase("final", await recover(cluster, phase));
-      await awaitService(phase, rest);
-      await inspect(context, phase, parameters);
+      observer.phase("final", "");
+      await inspect(context, parameters);
     }
-    history.record("end", { interrupted: context.signal.aborted });
+    history.record("end", { interrupted: given.signal.aborted });
   } finally {
+    leaders?.stop();
     stopWatching?.();
     threads.close();
     clients.close?.();
   }
 }
+
+type Context = TrialContext & FinalPhase;
+
+/** Workloads replace their keys a number of times in a run. In a series of trials they do so as often as in a run of this length. */
+const KEY_PERIOD_MS = 15_000;
+
+/**
+ * The nodes that each accept writes. None if only one does, because that is a role which another may take over. Two rounds, so
+ * that a leader which hands over meanwhile does not look like two.
+ */
+async function findWriters(nodes: readonly string[], probe: Context["probe"]): Promise<readonly string[]> {
+  let writers = nodes;
+  for (let round = 0; round < 2 && writers.length > 1; round++) {
+    const answers = await Promise.all(writers.map((node) => probe(node)));
+    writers = writers.filter((_, i) => answers[i]!.type === "ok");
+  }
+  return writers.length > 1 ? writers : [];
+}
+
+/** Resolves with whether all reads have succeeded. A node that no longer answers reads of registers has not recovered. */
+async function readBack(context: Context, reads: Generator): Promise<boolean> {
+  const { test, clients, workload, threads, tracker } = context;
+  const count = threads.processes.length;
+  const open = (thread: number) => followLeader(clients, thread, workload.mapping ?? null);
+  const readers = clients.serving === "leader" ? new ClientThreads(count, open, findUnusedProcess(context)) : threads;
+  const timeoutMs = isRegister(test.workload) ? context.recoveryMs : context.timeoutMs;
+  const watch = watchTime(context);
+  const lost = new Map<string, string>();
+  try {
+    const failed = await runReads({ ...context, threads: readers, timeoutMs }, reads);
+    for (const { node, error = "" } of isRegister(test.workload) ? (failed ?? []) : [])
+      if (tracker.served.has(nameService(node ?? "", "read"))) lost.set(`${node} fails to read back`, error);
+    return failed === null;
+  } finally {
+    watch.finish([...lost]);
+    if (readers !== threads) {
+      readers.close();
+      // Otherwise the clients of the next trial would reach the numbers of these processes.
+      threads.renumber(findUnusedProcess(context));
+    }
+  }
+}
+
+/** A process number also names its thread, so the first one is a multiple of their count. */
+const findUnusedProcess = ({ history, threads: { processes } }: Context): number =>
+  Math.ceil((Math.max(history.lastProcess, ...processes) + 1) / processes.length) * processes.length;
 
 /** Not if the leader is found by writing, which would add operations that the history does not have. */
 const isLeaderWatched = ({ schedule, cluster, database }: RunContext): boolean =>
@@ -131,8 +218,8 @@ const describeLoad = ({ concurrency, timeLimitMs, rate, datacenters }: TestSpec,
       : Array.from({ length: concurrency }, (_, i) => datacenterOf(datacenters, homeOfThread(homes, i)) ?? ""),
 });
 
-/** A crash has decided the verdict, so the rest is not worth waiting for. */
-const AFTER_CRASH_TIMEOUT_MS = 1500;
+/** The verdict is decided, so the rest is not worth waiting for. */
+const DECIDED_TIMEOUT_MS = 1500;
 const TIMEOUT_MS = 8000;
 
 /** After a partition, TCP may wait as long again before it retransmits, and so do many databases. */
@@ -144,47 +231,23 @@ function chooseTimeout(
   return Math.max(TIMEOUT_MS + 2 * (longestFaultMs + delayMs), 2 * timeoutMs, findConvergenceLimit(limits) ?? 0);
 }
 
-const FORMED_TIMEOUT_MS = 30_000;
+const RECOVERY_TIMEOUT_MS = 30_000;
 
-/** Starts the nodes that are down, and waits until all answer and form a cluster. Returns what is still wrong. */
-async function recover(cluster: TestCluster, { time, signal, tracker, timeoutMs }: FinalPhase): Promise<string> {
-  const awaitTrue = async (boundMs: number, ask: () => Promise<boolean>): Promise<boolean> =>
-    (await poll(boundMs, async () => (signal.aborted || (await ask()) ? true : null), time, 50)) !== null;
-  const down = (await cluster.restartNodes?.(signal)) ?? [];
-  // One that did not start has been recorded, and decides the verdict unless it is excused.
-  tracker.hasCrash ||= down.length > 0;
-  const names = cluster.nodes.map(({ name }) => name);
-  const answers = await Promise.all(
-    names.map((name) => awaitTrue(timeoutMs(), () => cluster.isResponding(name, 1000))),
-  );
-  const silent = names.filter((_, i) => answers[i] === false);
-  if (silent.length > 0) return `no answer from ${silent.join(", ")}`;
-  const isFormed = await awaitTrue(
-    Math.max(FORMED_TIMEOUT_MS, timeoutMs()),
-    async () => (await cluster.isFormed?.()) ?? true,
-  );
-  return isFormed ? "" : "the nodes have not formed a cluster again";
+function chooseRecoveryTimeout(context: RunContext, tracker: RunTracker): number {
+  const { test, database } = context;
+  const usualMs = Math.max(RECOVERY_TIMEOUT_MS, 10 * (database.campaign.failoverMs ?? FAILOVER_MS));
+  return test.recoveryTimeoutMs ?? Math.max(usualMs + 2 * tracker.longestFaultMs, chooseTimeout(context, tracker));
 }
 
 /** Waits for the replicas to agree, and runs the final reads. */
-async function inspect(
-  { test: config, cluster, clients, workload }: RunContext,
-  phase: FinalPhase,
-  parameters: WorkloadParameters,
-): Promise<void> {
+async function inspect(context: Context, parameters: WorkloadParameters): Promise<void> {
+  const { test: config, cluster, clients, workload, history, tracker, signal } = context;
   const { mapping = null, final, hasConverged } = workload;
-  const { threads, history, tracker, signal } = phase;
-  const count = threads.processes.length;
-  // A process number also names its thread, so the first one is a multiple of their count.
-  const findUnusedProcess = (): number =>
-    Math.ceil((Math.max(history.lastProcess, ...threads.processes) + 1) / count) * count;
   let finalReads: Promise<void> | null = null;
   const readAll = async (): Promise<void> => {
     const reads = final?.([...tracker.keys], parameters) ?? emptyGenerator;
-    if (hasConverged !== undefined) return readUntilConverged(phase, reads, hasConverged, cluster);
-    const open = (thread: number) => followLeader(clients, thread, mapping);
-    const readers = clients.serving === "leader" ? new ClientThreads(count, open, findUnusedProcess()) : threads;
-    await runFinalReads({ ...phase, threads: readers }, reads).finally(() => readers.close());
+    if (hasConverged !== undefined) await readUntilConverged(context, reads, hasConverged, cluster);
+    else if (await readBack(context, reads)) history.record("final-reads", null);
   };
   const readOnce = (): Promise<void> => (finalReads ??= readAll());
   const { openDirect = clients.open, homes, unreadable = [] } = clients;
@@ -199,23 +262,22 @@ async function inspect(
       : hasDump || (clients.state === "keys" && isRegister(config.workload));
   if (!isReadable || workload.methods !== undefined) return readOnce();
   const nodes = hasDump ? config.nodes : isClaimed ? readable : homes;
-  let probes = 0;
   const wait = (): ReturnType<typeof awaitReplicas> =>
     awaitReplicas({
-      ...phase,
+      ...context,
       nodes,
       replicas: clients.replicas,
       hasDump,
       open: (node) => openDirect(node, null),
-      writeProbe: (node, key) => writeProbe(clients.open(node, mapping && microOpMapping), key, mapping, --probes),
+      writeProbe: async (node, key) => (await context.probe(node, key)).type === "ok",
       repair: mapping === null ? readOnce : () => Promise.resolve(),
-      firstProcess: findUnusedProcess(),
+      firstProcess: findUnusedProcess(context),
     });
   let waited = await wait();
-  const writes = tracker.finalWrites;
+  const writes = tracker.succeeded.writes;
   if (!signal.aborted) await readOnce();
   // Draining a queue changes the replicas again.
-  if (tracker.finalWrites > writes && !signal.aborted) waited = await wait();
+  if (tracker.succeeded.writes > writes && !signal.aborted) waited = await wait();
   if (waited !== null)
     history.record("replicas", {
       ...waited,
@@ -230,10 +292,9 @@ async function answersRead(client: Client): Promise<boolean> {
 }
 
 /** Not part of the history, so `process` only identifies the session. */
-async function writeProbe(client: Client, key: string, mapping: TxnMapping | null, process: number): Promise<boolean> {
+function writeProbe(client: Client, key: string, mapping: TxnMapping | null, process: number): Promise<Completion> {
   const op = mapping === null ? { f: "write", key, value: 1 } : { f: "txn", key: null, value: [["w", key, 1]] };
-  const { type } = await client.invoke({ ...op, process, time: 0 }).finally(() => client.close());
-  return type === "ok";
+  return client.invoke({ ...op, process, time: 0 }).finally(() => client.close());
 }
 
 /** A client that tries the next node after a failure. */

@@ -15,7 +15,7 @@ import type { FaultSchedule, RunConfig, ParseResult } from "../core/test-spec.js
 import type { Subject } from "../report/describe.js";
 import type { Trace } from "../report/trace.js";
 import type { Violation } from "../report/violations.js";
-import { parseConfigFile } from "./config-file.js";
+import { describeTrials, parseConfigFile } from "./config-file.js";
 import { RUN_FILES } from "./files.js";
 
 /** Sizes that no run reaches. */
@@ -51,8 +51,12 @@ export function readConfig(dir: string): ParseResult<RunConfig> {
 /** Reads the schedule. It may only name nodes of the configuration. */
 export function readFaultSchedule(dir: string, { nodes }: Pick<RunConfig, "nodes">): ParseResult<FaultSchedule> {
   return parse(dir, "faults", (text) => {
-    const schedule = validateSchedule(JSON.parse(text), nodes);
-    return schedule.ok ? { ok: true, value: { format: 1, faults: schedule.faults } } : schedule;
+    const json: unknown = JSON.parse(text);
+    const schedule = validateSchedule(json, nodes);
+    if (!schedule.ok) return schedule;
+    const rest = describeTrials(nodes).safeParse(Array.isArray(json) ? {} : json);
+    if (rest.success) return { ok: true, value: { format: 1, faults: schedule.faults, ...rest.data } };
+    return { ok: false, problems: rest.error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`) };
   });
 }
 

@@ -1,8 +1,7 @@
-/** Follows the events of a run, for the decisions of its final phase. The verdict uses the history instead. */
+/** Follows the events of a run, for the decisions of its trials and its final phase. The verdict uses the history instead. */
 
 import { canonical } from "../../checker/history/canonical.js";
 import { type HistoryEvent, isOpEvent, type Json, type OpEvent } from "../../checker/history/event.js";
-import { Service } from "../../checker/run/completion.js";
 import type { RunPlan } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
 import type { Workload } from "../workload/workload.js";
@@ -15,37 +14,46 @@ interface LatestWrites {
   candidates: { readonly value: Json; end: number }[];
 }
 
+/** Each service is named by the sentence that says that it is missing. */
+export const WRITES = "no write succeeds";
+export const nameService = (node: string, what: "operation" | "read" | "write" = "operation"): string =>
+  `${node} serves no ${what}`;
+
+/** An answer, such as that a lock is taken. However often it comes, it does not show that the database is broken. */
+export const isRejection = (error = ""): boolean => /^(?:mismatch|conflict)/.test(error);
+
 export class RunTracker {
   /** All keys that were used, in the order of first use. */
   readonly keys = new Set<string>();
-  /** The number of successful writes in the final phase. */
-  finalWrites = 0;
-  /** Whether a node has crashed, so that the run fails whatever happens next. */
-  hasCrash = false;
+  /** Those since it was last cleared. */
+  readonly recentKeys = new Set<string>();
+  /** The numbers of successful operations, and of the writes among them. */
+  readonly succeeded = { operations: 0, writes: 0 };
+  /** What was served at some time, and what became of the operations that were invoked after the last trial was reverted. */
+  readonly served = new Set<string>();
+  readonly sinceReverted = new Map<string, { readonly isServed: boolean; readonly error: string }>();
+  /** Whether a node has crashed or the database has not recovered, so that the run cannot pass whatever happens next. */
+  isDecided = false;
   /** The longest time for which some fault was active, ms. */
   longestFaultMs = 0;
+  onWrite: (() => void) | null = null;
   onCompletion: ((event: OpEvent) => void) | null = null;
   readonly #keysOf: (event: OpEvent) => readonly string[];
-  readonly #service: Service;
   readonly #operations: RunPlan["operations"];
   readonly #keepsWrites: boolean;
   /** Only for workloads that ask whether the reads have converged. */
   readonly writes = { acknowledged: [] as Json[], unknown: 0 };
-  #isFinal = false;
+  #revertedAt = Number.POSITIVE_INFINITY;
   #activeFaults = 0;
   #faultsSince = 0;
   readonly #latest = new Map<string, LatestWrites>();
   /** The open operation of each process. */
   readonly #open = new Map<number, { readonly invocation: OpEvent; readonly write: { end: number } | null }>();
 
-  constructor(
-    { keysOf = ({ key }) => (key === null ? [] : [key]), hasConverged }: Workload,
-    { serving, operations }: RunPlan,
-  ) {
+  constructor({ keysOf = ({ key }) => (key === null ? [] : [key]), hasConverged }: Workload, { operations }: RunPlan) {
     this.#keysOf = keysOf;
     this.#keepsWrites = hasConverged !== undefined;
     this.#operations = operations;
-    this.#service = new Service(serving);
   }
 
   add(event: HistoryEvent): void {
@@ -54,19 +62,14 @@ export class RunTracker {
       if (event.type === "invoke") this.#invoke(event);
       else this.#complete(event);
     } else if (event.phase === "run") {
-      this.#isFinal ||= event.f === "final";
+      if (event.f !== "reverted") return;
+      this.#revertedAt = event.index;
+      this.sinceReverted.clear();
     } else {
-      this.#service.addFault(event);
       if (event.phase === "begin" && this.#activeFaults++ === 0) this.#faultsSince = event.time;
       if (event.phase === "end" && --this.#activeFaults === 0)
         this.longestFaultMs = Math.max(this.longestFaultMs, (event.time - this.#faultsSince) / 1e6);
     }
-  }
-
-  /** The number of things that the final phase has yet to show: a write, and nodes that serve clients. */
-  countMissingService(): number {
-    const { hasWrite, silent, readOnly } = this.#service.assess();
-    return Number(!hasWrite) + 2 * silent.length + readOnly.length;
   }
 
   /** Whether registers with these values contain every acknowledged write, or one that may have replaced it. */
@@ -79,7 +82,10 @@ export class RunTracker {
 
   #invoke(invocation: OpEvent): void {
     const { f, key, value, process } = invocation;
-    for (const used of this.#keysOf(invocation)) this.keys.add(used);
+    for (const used of this.#keysOf(invocation)) {
+      this.keys.add(used);
+      this.recentKeys.add(used);
+    }
     if (key === null || (f !== "write" && f !== "cas")) {
       this.#open.set(process, { invocation, write: null });
       return;
@@ -106,11 +112,18 @@ export class RunTracker {
         latest.candidates = latest.candidates.filter(({ end }) => end > latest.acknowledged);
     }
     const { writes } = effectsOf(event.f, invocation.value, this.#operations);
-    if (event.type !== "ok" && writes) this.#service.addFailedWrite(event.node ?? "", event.error ?? null);
+    for (const service of [nameService(event.node ?? ""), writes ? WRITES : nameService(event.node ?? "", "read")]) {
+      if (event.type === "ok") this.served.add(service);
+      // A store that can no longer write may still find that a cas does not match, or that there is nothing to delete.
+      if (event.key !== null && ["cas", "write"].includes(event.f) && isRejection(event.error)) continue;
+      if (invocation.index > this.#revertedAt && this.sinceReverted.get(service)?.isServed !== true)
+        this.sinceReverted.set(service, { isServed: event.type === "ok", error: event.error ?? "" });
+    }
     if (event.type === "ok") {
       if (writes && this.#keepsWrites) this.writes.acknowledged.push(event.value);
-      if (writes && this.#isFinal) this.finalWrites++;
-      this.#service.add(event.node ?? "", writes, this.#isFinal);
+      this.succeeded.operations++;
+      this.succeeded.writes += Number(writes);
+      if (writes) this.onWrite?.();
     }
     if (event.type === "info") this.writes.unknown++;
     this.onCompletion?.(event);

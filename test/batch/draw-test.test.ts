@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { type LoadedTest, loadDatabase, requireDatabase } from "../../src/config/load.js";
+import { omit } from "../../src/config/options.js";
 import { type PlannedTest, requirePlan, withOptions } from "../../src/config/plan.js";
 import { runTest } from "../../src/config/run-test.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
@@ -51,7 +52,7 @@ test("forty seeds of a real database vary everything, and their options repeat t
     expect(drawn.claims.filter((claim) => claim !== "converges")).not.toEqual([]);
     expect(drawn.timeLimitMs).toBeLessThanOrEqual(30_000);
     expect(resolveTest(source, { ...toOptions(setting), seed: String(drawn.seed) })).toMatchObject({
-      test: drawn,
+      test: { ...drawn, nemesis: omit({ ...drawn.nemesis }, ["optional"]) },
       schedule,
     });
   }
@@ -183,24 +184,26 @@ test("only kinds of faults that were drawn may stay without an effect", () => {
   const allows = (given: Setting): readonly boolean[] =>
     Array.from({ length: 20 }, (_, seed) => {
       const drawn = drawTest(REFERENCE_SOURCE, { simulate: "", mode: "raft", ...given }, seed);
-      return drawn.ok && drawn.value.planned.test.nemesis.allowIdleKinds === true;
+      return drawn.ok && drawn.value.planned.test.nemesis.optional !== undefined;
     });
   expect(allows({})).toContain(true);
   expect(allows({ nemesis: "kill,delay" })).not.toContain(true);
 });
 
 test.each([
-  ["at 1s pause n2 for 100ms; at 1s delay n2 > n3 latency=5ms for 100ms", "valid"],
-  ["at 1s delay n2 > n3 latency=5ms for 100ms", "unknown"],
-])("--allow-idle-kinds still requires a fault with an effect: %s", async (faults, status) => {
+  "at 1s pause n2 for 100ms; at 1s delay n2 > n3 latency=5ms for 100ms",
+  "at 1s delay n2 > n3 latency=5ms for 100ms",
+])("a kind that nobody asked for and that had no effect is listed as not tested: %s", async (faults) => {
   // Followers send nothing to each other.
   const flags = { simulate: true, nodes: "3", rate: "50", timeLimit: "2", seed: "1", faults };
   const judge = async (more: object): Promise<string> => {
     const planned = resolveTest(REFERENCE_SOURCE, flags);
     const nemesis = { ...planned.test.nemesis, ...more };
-    return (await runTest({ ...planned, test: { ...planned.test, nemesis } }, { out: null })).verdict.status;
+    const { verdict } = await runTest({ ...planned, test: { ...planned.test, nemesis } }, { out: null });
+    return `${verdict.status}: ${verdict.because}`;
   };
-  expect([await judge({}), await judge({ allowIdleKinds: true })]).toEqual(["unknown", status]);
+  expect(await judge({})).toMatch(/^unknown/);
+  expect(await judge({ optional: ["delay"] })).toMatch(/^valid.*Not tested: (delay|scheduled faults) \(no effect\)/);
 });
 
 test("a run in which faults left no time for operations is unknown, but the database has recovered", async () => {

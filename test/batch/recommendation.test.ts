@@ -28,7 +28,16 @@ function plan(source: LoadedTest, setting: Setting) {
 function kindOf(ms: number, availability: number): MeasuredRun["read"] {
   const value = { ms, isLowerBound: false, hasFewSamples: false };
   const latency = { samples: 1000, p50: value, p95: value, p99: value, max: value, mean: value };
-  return { ok: 1000, throughput: 100, latency, latencyInFaults: latency, availability, datacenters: [] };
+  return {
+    ok: 1000,
+    throughput: 100,
+    latency,
+    latencyInFaults: latency,
+    availability,
+    datacenters: [],
+    trials: [],
+    sent: 1,
+  };
 }
 
 /** One run of 1,000 reads and 1,000 writes for each row. */
@@ -80,8 +89,8 @@ test("quorums that do not overlap are not recommended, although no stale read wa
   ]);
   expect(text).toBe(
     "Use R=2 W=2. R=2 W=2 (reads ask 2 of 3 replicas, writes wait for 2 of 3 replicas) guarantees fresh reads (R + W > N, if clocks agree) and durable writes (each write is on 2 disks, if clocks agree). " +
-      "Its cost: in the median, a write takes 6.0 ms (2.0 ms with R=1 W=1) and a read takes 1.0 ms. During kill, writes were available 80.0 % of the time and reads 100 %. " +
-      "If availability matters more, take R=3 W=1 (reads ask 3 of 3 replicas, writes wait for 1 of 3 replicas): reads and writes were available 100 % of the time, but lost writes are not ruled out (not seen in 1,000 writes).",
+      "Its cost: in the median, a write takes 6.0 ms (2.0 ms with R=1 W=1) and a read takes 1.0 ms. During kill, 80.0 % of writes and 100 % of reads were served. " +
+      "R=3 W=1 (reads ask 3 of 3 replicas, writes wait for 1 of 3 replicas) was more available: 100 % of reads and writes were served, but lost writes are not ruled out (not seen in 1,000 writes).",
   );
 });
 
@@ -204,14 +213,21 @@ test("a setting that promises nothing says why its run is unknown", () => {
   ]);
 });
 
-test("an availability that is low because of many short outages is explained", () => {
-  const write = { ...kindOf(4, 0.01)!, stutters: true };
-  const rows = [
-    { setting: quorums(1, 1), ms: 2 },
-    { setting: quorums(2, 2), ms: 4 },
-  ];
-  expect(sweep(QUORUM, rows).text).not.toContain("less than a second");
-  expect(sweep(QUORUM, [rows[0]!, { ...rows[1]!, run: { write } }]).text).toContain(
-    "With R=2 W=2, much of the unavailable time is outages of less than a second",
-  );
+test("a setting whose run is invalid is not recommended, and neither is one that serves only reads", () => {
+  const setting = (writeQuorum: string) => ({ writeQuorum });
+  const { recommendation, text } = sweep({ nemesis: "partition" }, [
+    { setting: setting("1"), ms: 1, available: 0.9, run: { status: "invalid" } },
+    { setting: setting("2"), ms: 1, available: 0.5 },
+    { setting: setting("3"), ms: 9, available: 0.7, run: { read: kindOf(1, 0.7) } },
+  ]);
+  expect(recommendation.setting).toBe(2);
+  expect(text).toContain("a run was invalid");
+});
+
+test("the advice says if the settings did not get the same load", () => {
+  const { text } = sweep({}, [
+    { setting: { writeQuorum: "1" }, ms: 1 },
+    { setting: { writeQuorum: "4" }, ms: 900, run: { write: { ...kindOf(900, 1)!, sent: 0.1 } } },
+  ]);
+  expect(text).toMatch(/did not get the same load: outside faults, 10.0 % of the due operations were sent with W=4/);
 });

@@ -31,8 +31,10 @@ test("a write waits for the k-th fastest of five followers, and the first chart 
 
   const { settings, recommendation } = JSON.parse(readFileSync(join(folder, "sweep.json"), "utf8")) as SweepReport;
   expect(settings.map(({ properties }) => properties[0]?.state)).toEqual([...Array(4).fill("violated"), "guaranteed"]);
-  expect(settings.map(({ write }) => write.availability)).toEqual([1, 1, 1, 1, 1]);
-  expect(recommendation.title).toBe("Use W=5");
+  expect(recommendation.sentences.join(" ")).toContain("The settings did not get the same load");
+  // Its reads are fresh, but a follower may show a write before the others have it.
+  expect(recommendation.title).toBe("No setting is valid");
+  expect(recommendation.sentences[0]).toMatch(/^W=5 .*comes closest: a run was invalid \(linearizable\)/);
   const links = [...page.matchAll(/<a href="(runs\/[^"]+)"><span class="verdict invalid"/g)];
   expect(links.length).toBeGreaterThanOrEqual(4);
   for (const [, link] of links) expect(readFileSync(join(folder, link!), "utf8")).toContain("Invalid:");

@@ -228,7 +228,7 @@ test("timing, target, election and parameters configure the faults, and are reje
     target: "leader",
     params: { "delay.latency": [50, 500], "partition.modes": ["drop", "reset"], "flap.rate": [0.5, 0.5] },
   });
-  expect(configOf({ nemesis: "kill", schedule: "intervals" }).nemesis).not.toHaveProperty("timing");
+  expect(configOf({ nemesis: "kill" }).nemesis).not.toHaveProperty("timing");
   expect(
     listProblems({
       nemesis: "kill",

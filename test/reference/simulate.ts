@@ -2,7 +2,7 @@
 
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
-import type { RunnableTest } from "../../src/core/database.js";
+import type { ClusterClients, RunnableTest } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import type { TestSpec } from "../../src/core/test-spec.js";
 import { describeClients } from "../../src/reference/reference.js";
@@ -14,6 +14,8 @@ import { runPhases } from "../../src/run/phases.js";
 export interface SimulationSettings extends Pick<SimulatedClusterOptions, "network"> {
   /** Called before the clients start, for faults that are not in the schedule. */
   readonly prepare?: (cluster: SimulatedCluster, history: HistoryWriter) => void;
+  /** Changes how clients use the cluster. */
+  readonly wrap?: (clients: ClusterClients, history: HistoryWriter) => ClusterClients;
   /** Default: what the settings of the test configure. */
   readonly store?: Pick<StoreConfig, "nodes" | "protocol" | "datacenters" | "bug">;
 }
@@ -24,7 +26,7 @@ export const storeOf = (test: TestSpec): StoreConfig => configureStore(test.data
 /** The history of a simulated run, unchecked. */
 export async function simulateEvents(
   runnable: RunnableTest,
-  { network, prepare, store = storeOf(runnable.test) }: SimulationSettings = {},
+  { network, prepare, wrap = (clients) => clients, store = storeOf(runnable.test) }: SimulationSettings = {},
 ): Promise<readonly HistoryEvent[]> {
   const { seed, timeoutMs } = runnable.test;
   const cluster = new SimulatedCluster({ ...store, seed, network });
@@ -32,7 +34,7 @@ export async function simulateEvents(
   const history = new HistoryWriter(null, { listener: (event) => events.push(event), time: cluster.time });
   const { signal } = new AbortController();
   const control = { journal: NO_UNDO_JOURNAL, signal, endMainPhase: signal, observer: SILENT_OBSERVER };
-  const clients = describeClients({ ...store, timeoutMs }, cluster);
+  const clients = wrap(describeClients({ ...store, timeoutMs }, cluster), history);
   prepare?.(cluster, history);
   await cluster.drive(runPhases({ ...runnable, cluster, clients, history, ...control }));
   return events;

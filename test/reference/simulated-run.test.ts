@@ -76,6 +76,7 @@ describe("a simulated run", () => {
       const run = await simulateFlags({ ...flags, nemesisInterval: "1", seed: "1" });
       const verdicts = ["converges", "not-vacuous", claim].map((checker) => verdictOf(run, checker));
       expect(verdicts, run.verdict.because).toEqual(["valid", "valid", "valid"]);
+      expect(run.verdict.lostWrites?.count).toBe(0);
     });
 
   test("is invalid with reads from any node, and with quorums that do not overlap", async () => {

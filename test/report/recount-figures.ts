@@ -38,7 +38,7 @@ interface Call {
   readonly kind: Kind;
   readonly error: string;
   readonly unsent: { read: number; write: number };
-  result: "served" | "slow" | "stalled" | "mismatch" | "conflict" | "timeout" | "refused" | "start-up";
+  readonly result: "served" | "mismatch" | "conflict" | "timeout" | "refused";
 }
 
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
@@ -67,9 +67,8 @@ function pieces(span: Range, ranges: readonly Range[], isInside: boolean): Range
 function readRun(events: readonly Event[]) {
   const runEvents = (f: string) => events.filter((event) => event.phase === "run" && event.f === f);
   const { load } = runEvents("start")[0]!.value as {
-    load: { clients: number; timeLimitMs: number; rate: number; datacenters: string[] };
+    load: { clients: number; rate: number; datacenters: string[] };
   };
-  const final = runEvents("final")[0]!;
   const unsent = runEvents("unsent").flatMap(({ value }) => value as [number, number, number][]);
   const all = events
     .filter(({ type, f }) => type === "invoke" && f !== "dump")
@@ -95,85 +94,74 @@ function readRun(events: readonly Event[]) {
         result: completion.type === "ok" ? "served" : failure,
       };
     });
-  const calls = all.filter(({ invocation }) => invocation.index < final.index);
-  const answered = (some: readonly (Call | undefined)[]): number[] =>
-    some.flatMap((call) => (call === undefined || ["timeout", "refused"].includes(call.result) ? [] : took(call)));
+  const trials = runEvents("trial").map((begin) => {
+    const next = (...names: readonly string[]) =>
+      events.find(({ index, phase, f }) => index > begin.index && phase === "run" && names.includes(f))!;
+    const until = ({ index }: Event) =>
+      all.filter(({ invocation }) => begin.index < invocation.index && invocation.index < index);
+    return {
+      name: (begin.value as { name: string }).name,
+      range: [begin.time / 1e6, next("reverted").time / 1e6] as Range,
+      calls: until(next("reverted")),
+      withRecovery: until(next("read-back", "trial", "final")),
+    };
+  });
+  const calls = trials.flatMap((trial) => trial.calls);
   const faults = events
     .filter(({ phase }) => phase === "begin")
     .map(({ fault: id, f, time }) => {
       const end = events.find(({ phase, fault }) => phase === "end" && fault === id)!;
       return { id: id!, f, range: [time / 1e6, end.time / 1e6] as Range };
     });
-  const ranges = faults.map(({ range }) => range);
-  const stops = faults.filter(({ f }) => ["pause", "partition", "kill"].includes(f)).map(({ range }) => range);
-  const median = (some: readonly Call[]) => (answered(some).length < 3 ? null : rank(answered(some), 50));
-  const calm = (some: readonly Call[]) => median(some.filter((call) => !touches(call, ranges)));
-  for (const call of calls.filter((one) => answered([one])[0]! >= 200)) {
-    const alike = calls.filter(({ kind }) => kind === call.kind);
-    const own = alike.filter(({ client }) => client === call.client);
-    const long = alike.filter((one) => answered([one])[0]! >= 200);
-    const isStopped = (one: Call): boolean => {
-      const [from, to] = [one.from + 0.1 * took(one), one.to - 0.1 * took(one)];
-      return touches(one, stops) && answered(alike.filter((other) => from <= other.to && other.to < to)).length === 0;
-    };
-    const usual = Math.max(calm(alike) ?? median(alike) ?? Number.POSITIVE_INFINITY, calm(own) ?? median(own) ?? 0);
-    const neighbours = answered([own[own.indexOf(call) - 1], own[own.indexOf(call) + 1]]);
-    if (took(call) >= 10 * usual) call.result = neighbours.some((ms) => ms > took(call) / 2) ? "slow" : "stalled";
-    if (
-      isStopped(call) &&
-      took(call) >= 10 * Math.max(calm(alike) ?? 0, calm(own) ?? 0) &&
-      (calm(alike) !== null || long.filter(isStopped).length > long.length / 2)
-    )
-      call.result = "stalled";
-  }
-  const [first, last] = [calls[0]!.from, Math.min(calls[0]!.from + load.timeLimitMs, final.time / 1e6)];
-  const ready = Math.max(
-    ...KINDS.map((kind) => {
-      const alike = calls.filter((call) => call.kind === kind);
-      const served = alike.filter(({ result }) => ["served", "slow", "stalled"].includes(result));
-      const at = Math.min(...served.map(({ to }) => to));
-      const waited = alike.filter(
-        ({ from, result }) => from < at && ["stalled", "timeout", "refused"].includes(result),
-      );
-      return served.length > 0 && waited.length > 0 ? at : first;
-    }),
+  const ready = Math.min(
+    ...calls.filter(({ kind, result }) => kind === "write" && result === "served").map(({ to }) => to),
   );
-  const isStartUp = ready - first <= Math.min(2000, (last - first) / 3) && ranges.every(([from]) => ready <= from);
-  const span: Range = [isStartUp ? ready : first, last];
-  for (const call of calls) if (call.from < span[0]) call.result = "start-up";
-  return { load, all, calls, span, faults };
+  const span: Range = [faults.every(({ range }) => ready < range[0]) ? ready : calls[0]!.from, trials.at(-1)!.range[1]];
+  const periods = common(
+    trials.map(({ range }) => range),
+    [span],
+  );
+  return {
+    load,
+    all,
+    calls,
+    measured: new Set(calls.filter(({ from }) => from >= span[0])),
+    trials,
+    periods,
+    span,
+    faults,
+  };
 }
 
 type Run = ReturnType<typeof readRun>;
 
-function findOutages({ faults }: Run, calls: readonly Call[], span: Range): Range[] {
-  const successes = calls.filter(({ result }) => ["served", "slow", "stalled"].includes(result)).map(({ to }) => to);
-  const bounds = [Number.NEGATIVE_INFINITY, ...successes.sort((a, b) => a - b), Number.POSITIVE_INFINITY];
-  const troubled = calls.filter(({ result }) => ["stalled", "conflict", "timeout", "refused"].includes(result));
+/** Of one trial. */
+function findGaps({ span }: Run, kind: Kind, calls: readonly Call[]) {
+  const own = calls.filter((call) => call.kind === kind && call.result !== "mismatch");
+  const waiting = [...own, ...calls.filter((call) => call.kind !== kind && call.unsent[kind] > 0)];
+  const successes = own.filter(({ result }) => result === "served").map(({ to }) => to);
+  const bounds = [-1, ...successes.sort((a, b) => a - b), Math.max(0, ...waiting.map(({ to }) => to))];
   return bounds.slice(1).flatMap((next, i) => {
     const previous = bounds[i]!;
-    const bad = troubled.filter(({ from, to, result }) => {
-      const at = result === "stalled" ? (from + to) / 2 : from;
-      return previous <= at && at < next;
-    });
-    if (bad.length < 20 && bad.every(({ result }) => result === "conflict")) return [];
-    const [first, last] = [Math.max(previous, bad[0]!.from), Math.max(...bad.map(({ to }) => to))];
-    const begins = faults
-      .map(({ range }) => range[0])
-      .filter((ms) => (i === 0 ? span[0] : previous) <= ms && ms <= first);
-    const ends = faults.map(({ range }) => range[1]).filter((ms) => last <= ms && ms <= next);
-    const from = begins.length > 0 ? Math.max(...begins) : (previous + first) / 2;
-    return common([[from, ends.length > 0 ? Math.min(...ends) : (Math.min(last, next) + next) / 2]], [span]);
+    const from = Math.max(
+      span[0],
+      previous,
+      Math.min(...waiting.filter(({ to }) => to > previous).map((call) => call.from)),
+    );
+    const hasFailure = own.some(({ result, to }) => result !== "served" && previous < to && to <= next);
+    return from < next ? { range: [from, next] as Range, hasFailure, isOpen: i === successes.length } : [];
   });
 }
 
+const longest = (ranges: readonly Range[]): number | null =>
+  ranges.length === 0 ? null : Math.max(...ranges.map(([from, to]) => to - from));
+
 function recountLatency(calls: readonly Call[]) {
-  const timed = calls.filter(({ result }) => ["served", "slow", "stalled", "timeout"].includes(result));
+  const timed = calls.filter(({ result }) => result === "served" || result === "timeout");
   if (timed.length === 0) return null;
-  const values = timed.flatMap((call) => {
-    const count = call.result === "served" ? 1 : 1 + call.unsent[call.kind];
-    return Array.from({ length: count }, (_, i) => took(call) * (call.result === "stalled" ? (count - i) / count : 1));
-  });
+  const values = timed.flatMap((call) =>
+    Array.from({ length: call.result === "served" ? 1 : 1 + call.unsent[call.kind] }, () => took(call)),
+  );
   const at = (percent: number, needed: number) => {
     const ms = rank(values, percent);
     const isLowerBound = timed.some((call) => call.result === "timeout" && took(call) <= ms);
@@ -183,104 +171,113 @@ function recountLatency(calls: readonly Call[]) {
   return { samples: timed.length, p50: at(50, 10), p95: at(95, 20), p99: at(99, 100), max: at(100, 10), mean };
 }
 
-const showsService = (calls: readonly Call[]): boolean =>
-  calls.some(({ result }) => result !== "mismatch" && result !== "start-up");
 const toTimes = ([fromMs, toMs]: Range) => ({ fromMs, toMs });
 
 function recountKind(run: Run, kind: Kind) {
-  const { span, load } = run;
+  const { span, load, trials } = run;
   const calls = run.calls.filter((call) => call.kind === kind);
-  const gaps = findOutages(run, calls, span);
-  const outages = gaps.filter(([from, to]) => to - from >= 200);
-  const clients = distinct(calls.map(({ client }) => client));
-  const down = new Map(
-    clients.map((id) => {
-      const own = findOutages(
-        run,
-        calls.filter(({ client }) => client === id),
-        span,
-      );
-      return [id, pieces(span, [...own, ...outages], true)];
-    }),
-  );
-  const available = (ids: readonly number[], periods: readonly Range[]): number =>
-    1 - sum(ids.map((id) => length(common(down.get(id)!, periods)))) / ids.length / length(periods);
-  const recountPeriods = (periods: readonly Range[], isIn: (call: Call) => boolean) => {
+  const timeOf = (some: readonly Call[]) =>
+    recountLatency(some.filter((call) => call.kind === kind && run.measured.has(call)));
+  const gapsOf = (isIn: (call: Call) => boolean, some = trials) =>
+    some.flatMap(({ withRecovery }) => findGaps(run, kind, withRecovery.filter(isIn)));
+  const rangesOf = (some: ReturnType<typeof gapsOf>) => some.map(({ range }) => range);
+  const gaps = gapsOf(() => true);
+  const unsentOf = (some: readonly Call[]) => sum(some.map((call) => (run.measured.has(call) ? call.unsent[kind] : 0)));
+  const shareOf = (some: readonly Call[]): number | null => {
+    const results = some.filter((call) => call.kind === kind && run.measured.has(call)).map(({ result }) => result);
+    const due = unsentOf(some) + results.filter((result) => result !== "mismatch" && result !== "conflict").length;
+    return due === 0 ? null : results.filter((result) => result === "served").length / due;
+  };
+  const recountPeriods = (
+    periods: readonly Range[],
+    isIn: (call: Call) => boolean,
+    outages = common(rangesOf(gaps), periods),
+  ) => {
     if (periods.length === 0) return null;
     const some = calls.filter(isIn);
     const count = (type: string): number => some.filter(({ completion }) => completion.type === type).length;
     const done = calls.filter(
       ({ completion, to }) => completion.type === "ok" && periods.some(([a, b]) => a <= to && to <= b),
     );
-    const isKnown = showsService(some) || common(outages, periods).length > 0;
     return {
       durationMs: length(periods),
       ok: count("ok"),
       fail: count("fail"),
       info: count("info"),
       rejected: some.filter(({ error }) => error === "mismatch" || error === "conflict").length,
-      unsent: sum(
-        run.calls.filter((call) => isIn(call) && call.result !== "start-up").map(({ unsent }) => unsent[kind]),
-      ),
+      unsent: unsentOf(run.calls.filter(isIn)),
       throughput: (1000 * done.length) / length(periods),
-      latency: recountLatency(some),
-      availability: isKnown ? available(clients, periods) : null,
-      unavailableMs: isKnown ? length(common(outages, periods)) : null,
-      longestOutageMs: isKnown ? Math.max(0, ...common(gaps, periods).map(([from, to]) => to - from)) : null,
+      latency: timeOf(some),
+      availability: shareOf(run.calls.filter(isIn)),
+      longestOutageMs: longest(outages),
     };
   };
-  const faulty = pieces(
-    span,
-    run.faults.map(({ range }) => range),
-    true,
-  );
+  const recountPlaces = (placeOf: (call: Call) => string | undefined, some = trials, counts = (_: Call) => true) => {
+    const involved = some
+      .flatMap(({ withRecovery }) => withRecovery)
+      .filter((call) => call.kind === kind || call.unsent[kind] > 0);
+    return distinct(involved.flatMap((call) => placeOf(call) ?? []))
+      .sort()
+      .map((name) => {
+        const own = involved.filter((call) => placeOf(call) === name && counts(call));
+        const longestOutageMs = longest(rangesOf(gapsOf((call) => placeOf(call) === name, some)));
+        return { name, availability: shareOf(own), longestOutageMs, latency: timeOf(own) };
+      });
+  };
+  const nodeOf = ({ completion }: Call) => completion.node;
+  const cut = (isInside: boolean) =>
+    common(
+      pieces(
+        span,
+        run.faults.map(({ range }) => range),
+        isInside,
+      ),
+      run.periods,
+    );
+  const faulty = cut(true);
   const width = length([span]) / 60;
   const figures = {
-    ...recountPeriods([span], () => true)!,
+    ...recountPeriods(run.periods, () => true, rangesOf(gaps))!,
     duringFaults: recountPeriods(faulty, (call) => touches(call, faulty)),
-    outsideFaults:
-      faulty.length === 0 ? null : recountPeriods(pieces(span, faulty, false), (call) => !touches(call, faulty)),
-    outages: outages.map(toTimes),
-    nodes: distinct(calls.map(({ completion }) => completion.node!))
-      .sort()
-      .flatMap((name) => {
-        const own = calls.filter(({ completion }) => completion.node === name);
-        return common([[own[0]!.from, Math.max(...own.map(({ to }) => to))]], [span]).map((asked) => ({
-          name,
-          durationMs: length([asked]),
-          availability: showsService(own) ? 1 - length(findOutages(run, own, asked)) / length([asked]) : null,
-          latency: recountLatency(own),
-        }));
-      }),
-    datacenters: distinct(load.datacenters).map((name) => ({
-      name,
-      durationMs: length([span]),
-      availability: available(
-        clients.filter((id) => load.datacenters[id] === name),
-        [span],
-      ),
-      latency: recountLatency(calls.filter(({ client }) => load.datacenters[client] === name)),
-    })),
+    outsideFaults: faulty.length === 0 ? null : recountPeriods(cut(false), (call) => !touches(call, faulty)),
+    outages: rangesOf(
+      gaps.filter(({ range, hasFailure }) => hasFailure && length([range]) >= length([span]) / 100),
+    ).map(toTimes),
+    trials: trials.map((trial) => {
+      const own = common(faulty, [trial.range]);
+      const counts = (call: Call): boolean => own.length === 0 || touches(call, own);
+      return {
+        name: trial.name,
+        availability: shareOf(trial.calls.filter(counts)),
+        longestOutageMs: longest(rangesOf(gapsOf(() => true, [trial]))),
+        nodes: recountPlaces(nodeOf, [trial], counts),
+      };
+    }),
+    nodes: recountPlaces(nodeOf),
+    datacenters: recountPlaces(({ client }) => load.datacenters[client]),
     windows: Array.from({ length: 60 }, (_, i) => ({
       ...toTimes([span[0] + i * width, span[0] + (i + 1) * width]),
-      latency: recountLatency(calls.filter(({ from }) => Math.floor((from - span[0]) / width) === i)),
+      latency: timeOf(calls.filter(({ from }) => Math.floor((from - span[0]) / width) === i)),
     })).filter(({ latency }) => latency !== null),
   };
+  const ofClients = Array.from({ length: load.clients }, (_, id) => gapsOf(({ client }) => client === id)).flat();
   const impacts = run.faults.map(({ range: [begin, end] }) => {
-    const overlapping = (ranges: readonly Range[]) => ranges.filter(([from, to]) => from <= end && begin < to);
-    const waits = overlapping([...down.values()].flat());
-    if (waits.length === 0 && !calls.some((call) => touches(call, [[begin, end]]))) return null;
-    const next = run.faults.find(({ range }) => range[0] >= end && range[0] > begin)?.range[0] ?? span[1];
-    const served = Math.max(0, ...waits.map(([, to]) => to));
-    const recoveryMs = served >= span[1] ? null : Math.max(0, served - end);
-    const outageMs = length(common(overlapping(outages), [[begin, next]]));
+    const overlapping = (some: typeof gaps) => some.filter(({ range: [from, to] }) => from <= end && begin < to);
+    const own = overlapping(gaps);
+    if (own.length === 0) return null;
+    const next = run.faults.find(({ range }) => range[0] >= end && range[0] > begin)?.range[0] ?? Infinity;
+    const served = Math.max(
+      end,
+      ...rangesOf([...own, ...overlapping(ofClients).filter(({ isOpen }) => !isOpen)]).map(([, to]) => to),
+    );
+    const outageMs = longest(common(rangesOf(own), [[begin, next]])) ?? 0;
     const [disturbed] = pieces(
-      [end, Math.max(end, served)],
+      [end, served],
       run.faults.map(({ range }) => range),
       true,
     );
     return disturbed === undefined
-      ? { outageMs, recoveryMs }
+      ? { outageMs, recoveryMs: own.some(({ isOpen }) => isOpen) ? null : served - end }
       : { outageMs, recoveryMs: disturbed[0] - end, isCut: true };
   });
   return { figures, impacts };
@@ -364,10 +361,12 @@ export function recountFigures(dir: string): readonly string[] {
   );
 
   // Every operation that was due was sent or counted, except for those that still waited at the end.
-  const { rate, timeLimitMs, clients } = run.load;
-  const missing = (rate * timeLimitMs) / 1000 - sum(run.calls.map(({ unsent }) => 1 + unsent.read + unsent.write));
-  expect(missing, dir).toBeGreaterThanOrEqual(0);
-  expect(missing, dir).toBeLessThanOrEqual(Math.max(rate / 10, clients) + 1);
+  const { rate, clients } = run.load;
+  for (const { range, calls } of run.trials) {
+    const missing = (rate * length([range])) / 1000 - sum(calls.map(({ unsent }) => 1 + unsent.read + unsent.write));
+    expect(missing, dir).toBeGreaterThanOrEqual(-1);
+    expect(missing, dir).toBeLessThanOrEqual(Math.max(rate / 10, clients) + 1);
+  }
 
   const terminal = squeeze(formatSummary(verdict, [], { colour: false, columns: 100 }));
   const body = read("report.html").replace(/<(script|style)[^]*?<\/\1>/g, "");
@@ -382,21 +381,15 @@ export function recountFigures(dir: string): readonly string[] {
   for (const kind of KINDS) {
     const { figures } = kinds[kind];
     const name = kind === "read" ? "Reads" : "Writes";
-    const { ok, fail, rejected, info, unsent, throughput, latency, availability, unavailableMs, durationMs } = figures;
+    const { ok, fail, rejected, info, unsent, throughput, latency, availability, longestOutageMs } = figures;
     const others = Object.entries({ rejected, failed: fail - rejected, unknown: info, "not sent": unsent });
     const counts = others.map(([what, count]) => (count === 0 ? "" : `, ${formatNumber(count)} ${what}`)).join("");
     const [p50, , p99] = showLatency(latency);
     const line = `${formatNumber(ok)} ok (${formatRate(throughput)})${counts}; ${latency === null ? "latency not measured" : `p50 ${p50}, p99 ${p99}`}`;
-    const seconds = [unavailableMs!, durationMs].map((ms) => Number((ms / 1000).toFixed(1)));
-    const service =
-      availability === 1
-        ? "were always available"
-        : unavailableMs === 0
-          ? `were available to the average client ${formatPercent(availability!)} of the time`
-          : `were unavailable for ${seconds.join(" of ")} s`;
+    const service = `${formatPercent(availability!)} served, longest outage ${formatDuration(longestOutageMs!)}`;
     for (const text of [terminal, page]) {
       expect(text.toLowerCase(), dir).toContain(squeeze(`${kind}s ${line}`));
-      expect(text.replace("Reads and writes", name), dir).toContain(squeeze(`${name} ${service}`));
+      expect(text, dir).toContain(squeeze(`${name}: ${service}`));
     }
     for (const [period, one] of [
       ["", figures],
@@ -415,13 +408,16 @@ export function recountFigures(dir: string): readonly string[] {
     for (const place of [figures.nodes, figures.datacenters].filter((places) => places.length > 1).flat())
       expectRow(
         `${name}, ${place.name}`,
-        formatDuration(place.durationMs),
         show(place.availability, formatPercent),
+        show(place.longestOutageMs, formatDuration),
         ...showLatency(place.latency),
       );
+    for (const trial of figures.trials.length > 1 ? figures.trials : [])
+      expectRow(trial.name, `${formatPercent(trial.availability!)}, ${formatDuration(trial.longestOutageMs!)}`);
     const facts = {
-      outage: unavailableMs! > 0,
-      "partial outage": unavailableMs === 0 && availability! < 1,
+      outage: figures.outages.length > 0,
+      "partial outage": figures.outages.length === 0 && availability! < 1,
+      "several trials": figures.trials.length > 1,
       unsent: unsent > 0,
       timeout: latency?.max.isLowerBound,
     };

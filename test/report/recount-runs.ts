@@ -58,7 +58,7 @@ export async function recountSimulatedRuns(runs: number, seed: number): Promise<
       nodes: 3,
       timeLimit: "4s",
       rate: 200,
-      nemesisInterval: "1s",
+      nemesisInterval: i % 5 === 4 ? undefined : "1s",
       seed: seed + i,
     } as const;
     const titles = await recountRun({

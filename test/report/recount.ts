@@ -246,7 +246,7 @@ function checkTitle(found: Found): void {
     writesOf(write, key).length > 0 &&
     write.end < read.begin &&
     sourcesOf(read).every(({ end }) => end < write.begin);
-  if (checker === "converges") {
+  if (checker === "converges" || checker === "durable") {
     const dumps = new Map(
       calls.filter(({ f, type }) => f === "dump" && type === "ok").map(({ node, value }) => [node, value]),
     );

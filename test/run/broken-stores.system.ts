@@ -3,12 +3,14 @@
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { freshDir } from "../cli/kvtest.js";
 import { createProject, DEFECTS, listExitCodes, runInProject, testDefect } from "./broken-stores.js";
 
 describe.concurrent("with the suite of kvtest init", () => {
   test("the store without a defect passes", async () => {
     const { exitCode, output } = await runInProject(await createProject(), ["ci", "--quiet", "--seed", "1"]);
     expect(exitCode, output).toBe(0);
+    expect(output).toMatch(/Trials: no fault, .*all nodes killed \(3 times\).* Read back: .* Not tested: /);
   });
 
   test.each(Object.entries(DEFECTS))("a store that %s does not pass", async (defect, [, says]) => {
@@ -23,7 +25,7 @@ async function runTest(test: string, env: { readonly [name: string]: string }, d
   const dir = await createProject();
   const file = join(dir, "kvtest.config.yaml");
   writeFileSync(file, readFileSync(file, "utf8").replace("\ndatabase:\n", `\ndatabase:\n  ${definition}\n`));
-  appendFileSync(file, `  - { name: this one, retries: 0, ${test} }\n`);
+  appendFileSync(file, `tests: [{ name: this one, retries: 0, ${test} }]\n`);
   const { exitCode, output } = await runInProject(dir, ["ci", "--quiet", "--seed", "1", "--only", "this one"], env);
   return { exitCode, output, verdict: readFileSync(join(dir, "runs/latest/verdict.json"), "utf8") };
 }
@@ -35,7 +37,7 @@ describe.concurrent("without a dump, and although later writes use the same slot
   test("a follower that never gets what it missed has diverged", async () => {
     const { exitCode, output } = await runTest(`${ISOLATE}, expect: [converges]`, { DEFECT: "never-catches-up" });
     expect(exitCode, output).toBe(1);
-    expect(output).toMatch(/New writes reached every replica, but this did not change in [\d.]+ s; to allow more/);
+    expect(output).toMatch(/New writes reached every replica, and this did not change in [\d.]+ s; to allow more/);
   });
 
   test("a follower that catches up converges", async () => {
@@ -43,14 +45,14 @@ describe.concurrent("without a dump, and although later writes use the same slot
     expect(exitCode, output).toBe(0);
   });
 
-  test("a node that no write reaches is unknown, unless there is a time limit", async () => {
+  test("a node that no write reaches has diverged", async () => {
     const env = { DEFECT: "never-joins" };
     const [open, limited] = await Promise.all([
       runTest("run: { time-limit: 2s }, expect: [converges]", env),
       runTest("run: { time-limit: 2s }, expect: [converges within 2s]", env),
     ]);
-    expect([open.exitCode, limited.exitCode], open.output + limited.output).toEqual([2, 1]);
-    expect(open.output).toContain("replication did not resume");
+    expect([open.exitCode, limited.exitCode], open.output + limited.output).toEqual([1, 1]);
+    expect(open.output).toContain("also missed new writes");
   });
 
   test("the writes that a restart loses are counted, and a durable store loses none", async () => {
@@ -71,7 +73,7 @@ describe.concurrent("if clients use only one node", () => {
 
   test("but if they do, they must converge", async () => {
     const { exitCode, output } = await run("never-joins");
-    expect([exitCode, output]).toEqual([2, expect.stringContaining("replication did not resume")]);
+    expect([exitCode, output]).toEqual([1, expect.stringContaining("also missed new writes")]);
   });
 });
 
@@ -88,5 +90,40 @@ describe.concurrent("a node that stops itself when it has no quorum", () => {
   test("fails if its definition allows other exits only", async () => {
     const { exitCode, output } = await runTest(ISOLATE, env, "mayExit: { codes: [3] }\n  restart: true");
     expect(exitCode, output).toBe(1);
+  });
+});
+
+/** Runs one trial of a store with a fixed leader that its definition does not name. */
+async function runGate(
+  trial: string,
+  env: { readonly [name: string]: string },
+  registers: string | null = "linearizable",
+) {
+  const dir = freshDir();
+  const args = [join(import.meta.dirname, "fixture/gate-store.mjs"), "{name}", "{port}", "{data}", "{peers}"];
+  const http = { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}", body: "{value}" } };
+  const database = {
+    name: "store",
+    start: { command: "node", args },
+    http,
+    promises: { registers },
+    run: { timeout: "2s" },
+  };
+  writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify({ database, run: { rate: 200 } }));
+  return runInProject(dir, ["ci", "--quiet", "--seed", "1", "--only", trial], env);
+}
+
+describe.concurrent("a defect that needs a certain situation", () => {
+  test.each([
+    ["shutdown-clears-log", "all nodes stopped"],
+    ["local-read-after-5s", "long partition of n3"],
+  ])("%s is found by the trial %s, which the correct store passes", async (defect, trial) => {
+    const [broken, correct] = await Promise.all([runGate(trial, { BUGS: defect }), runGate(trial, {})]);
+    expect([broken.exitCode, correct.exitCode], broken.output + correct.output).toEqual([1, 0]);
+  });
+
+  test("a store with Lamport clocks is not accused of losing the writes that its clocks order first", async () => {
+    const { exitCode, output } = await runGate("n1 isolated", { MODE: "eventual", CLOCK: "logical" }, null);
+    expect(exitCode, output).toBe(0);
   });
 });

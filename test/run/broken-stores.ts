@@ -1,51 +1,46 @@
 /** The defects of `broken-store.mjs`, and the suite of `kvtest init` for it. */
 
-import { copyFileSync, mkdirSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { freshDir, kvtest, program, repoRoot } from "../cli/kvtest.js";
 
-const [CALM, PARTITIONS, KILLS, POWER] = [
-  "no faults",
-  "network partitions",
-  "killed nodes",
-  "all nodes are killed at once",
-];
+const [CALM, PARTITIONS, KILLS, POWER] = ["no fault", "n3 isolated", "n2 down", "all nodes killed"];
 
-/** Defect -> the test of the suite that must not pass (null: some test), and what kvtest says about it. */
-export const DEFECTS: { readonly [defect: string]: readonly [test: string | null, says: RegExp] } = {
+/** Defect -> the trial that must not pass, and what kvtest says about it. */
+export const DEFECTS: { readonly [defect: string]: readonly [trial: string, says: RegExp] } = {
   "all-panic": [CALM, /exited by itself \(exit code 2\).*panic: index out of range/],
   "one-panics": [CALM, /n2 exited by itself/],
   "exits-quietly": [CALM, /n1 exited by itself \(exit code 0\)/],
-  "all-hang": [CALM, /n1, n2, n3 served no operation at the end/],
-  "one-hangs": [CALM, /n3 served no operation at the end/],
+  "all-hang": [CALM, /did not recover.*n1 serves no operation/],
+  "one-hangs": [CALM, /did not recover.*n3 serves no operation/],
   "only-one-serves": [CALM, /n2, n3 served no operation at the end.*HTTP 500/],
-  "turns-read-only": [CALM, /no write succeeded at the end|but none at the end/],
+  "turns-read-only": [CALM, /did not recover.*(no write succeeds|serves no write)/],
   "reads-nothing": [CALM, /no read returned \d+, which was written/],
   "caches-reads": [CALM, /not linearizable/],
   "confuses-keys": [CALM, /not linearizable/],
   "expires-keys": [CALM, /not linearizable/],
   "evicts-keys": [CALM, /not linearizable/],
   "never-joins": [CALM, /not linearizable/],
-  "drops-one-write-in-100": [null, /not linearizable/],
+  "drops-one-write-in-100": [CALM, /not linearizable/],
   "never-catches-up": [PARTITIONS, /replicas disagree/],
   "splits-its-brain": [PARTITIONS, /not linearizable/],
   "panics-without-quorum": [PARTITIONS, /exited by itself/],
-  "deadlocks-without-quorum": [PARTITIONS, /served no operation after the last fault/],
-  "read-only-after-partition": [PARTITIONS, /but none after the last fault|no write succeeded after the last fault/],
+  "deadlocks-without-quorum": [PARTITIONS, /did not recover.*serves no operation/],
+  "read-only-after-partition": [PARTITIONS, /did not recover.*serves no write/],
   "panics-at-restart": [KILLS, /did not start again \(exit code 2\)/],
   "panics-at-first-restart": [KILLS, /did not start again \(exit code 2\)/],
   "hangs-at-restart": [KILLS, /did not start again \(not ready within 15 s\)/],
-  "read-only-after-restart": [KILLS, /but none after the last fault|no write succeeded after the last fault/],
-  "unreadable-after-restart": [KILLS, /served no operation after the last fault/],
+  "read-only-after-restart": [KILLS, /did not recover.*serves no write/],
+  "unreadable-after-restart": [KILLS, /did not recover.*serves no operation/],
   forgets: [POWER, /not linearizable/],
   "loses-last-writes": [POWER, /not linearizable/],
   "corrupts-at-restart": [POWER, /not linearizable/],
 };
 
-/** A store that never returns a value looks like a wrong definition. */
+/** A store that never returns a value, or has nodes that never serve, looks like a wrong definition. */
 export const listExitCodes = (defect: string): readonly (number | undefined)[] =>
-  defect === "reads-nothing" ? [254] : [1, 2];
+  defect === "reads-nothing" ? [254] : defect === "only-one-serves" ? [2] : [1];
 
 const copyStore = (): string => {
   const dir = join(freshDir(), "my-store");
@@ -63,10 +58,13 @@ async function createSuite(): Promise<string> {
   const requests = ["--write", "curl -X PUT localhost/kv/a -d 1", "--read", "curl localhost/kv/a"];
   const { exitCode, stderr } = await kvtest(["init", "--start", start, ...requests], dir);
   if (exitCode !== 0) throw new Error(stderr);
-  return join(dir, "kvtest.config.yaml");
+  // No defect ends by itself, so the tests need not wait as long as a user would.
+  const file = join(dir, "kvtest.config.yaml");
+  writeFileSync(file, readFileSync(file, "utf8").replace("\nrun: { ", "\nrun: { recovery-timeout: 12s, "));
+  return file;
 }
 
-/** A folder with the store and the unchanged suite. */
+/** A folder with the store and the suite. */
 export async function createProject(): Promise<string> {
   const dir = copyStore();
   copyFileSync(await (suite ??= createSuite()), join(dir, "kvtest.config.yaml"));
@@ -82,9 +80,7 @@ export const runInProject = (dir: string, args: readonly string[], env: { readon
     }),
   );
 
-/** Runs the suite until a test does not pass. */
 export async function testDefect(defect: string, seed: number): ReturnType<typeof runInProject> {
-  const only = DEFECTS[defect]?.[0] ?? null;
-  const args = ["ci", "--bail", "--quiet", "--seed", String(seed), ...(only === null ? [] : ["--only", only])];
+  const args = ["ci", "--quiet", "--seed", String(seed), "--only", DEFECTS[defect]![0]];
   return runInProject(await createProject(), args, { DEFECT: defect });
 }

@@ -59,11 +59,9 @@ test("too few samples can refute a percentile, but not confirm it", () => {
 test("a limit that names neither reads nor writes must hold for each", () => {
   expect(measure("throughput of writes > 9/s")).toEqual([true, 3000 / 301]);
   expect(measure("throughput > 9/s")).toEqual([false, 2000 / 301]);
-  expect(measure("outage of writes < 200ms")).toEqual([true, 0]);
-  // The read that timed out began after the success at 80 ms, and the next one succeeded at 150 ms.
-  expect(measure("outage < 1ms")).toEqual([false, 50]);
-  // Client 2 is not served during the partition.
-  expect(measure("availability of reads > 60 % during faults")).toEqual([false, 0.5]);
+  expect(measure("outage of writes < 21ms")).toEqual([true, 20]);
+  // From the read that began at 90 ms until it succeeded.
+  expect(measure("outage < 21ms")).toEqual([false, 60]);
 });
 
 test("stale reads are measured", () => {
@@ -81,8 +79,8 @@ test("a limit is undecided when there was nothing to measure", () => {
     "converges within 1s",
     "lost writes = 0",
     "unsent < 1 %",
-    "outage of writes < 199ms",
-    "outage of writes = 0ms",
+    "outage of writes < 1s during partition",
+    "availability of reads > 1 %",
     "availability of writes > 1 % during partition",
   ]) {
     expect(measure(text), text).toEqual([null, null]);

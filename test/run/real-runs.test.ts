@@ -33,7 +33,7 @@ test.each([
   const line = `run ${options} --operations 200 --time-limit 1h --timeout 5m --rate max --seed 1`;
   const { exitCode, stdout, stderr } = await kvtest(line.split(" "), dir);
   expect(exitCode, stdout + stderr).toBe(0);
-  const [main = ""] = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").split('"f":"final"');
+  const [main = ""] = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").split('"f":"reverted"');
   const succeeded = main.split('"type":"ok"').length - 1;
   // Each of the other clients may have had an operation open.
   expect(succeeded).toBeGreaterThanOrEqual(200);

@@ -35,7 +35,7 @@ import {
   type PossibleFault,
   withoutFaults,
 } from "../../config/possible-faults.js";
-import type { Choices } from "../../core/database.js";
+import { type Choices, FAILOVER_MS } from "../../core/database.js";
 import { type TestSpec, type ParseResult, isRegister } from "../../core/test-spec.js";
 import { readMeta } from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
@@ -111,6 +111,8 @@ class Draft {
   #subject: Setting = {};
   /** What the test's file or the definition decides. */
   #inherited: GivenOptions;
+  /** Kinds of faults that nobody asked for. The run counts as a test of those that took effect. */
+  #optional: readonly string[] = [];
 
   constructor(source: LoadedTest, given: Setting, seed: number, draws: { pick: LabelledDraw; spread: Spread }) {
     this.#source = source;
@@ -138,7 +140,9 @@ class Draft {
     const planned = this.#options["nemesis"] === "all" ? planTest(this.#load()) : planOnCluster(this.#load(), cluster);
     if (!planned.ok) return planned;
     if (!expectsSomething(planned.value.test)) return { ok: false, problems: [NOTHING_PROMISED] };
-    return { ok: true, value: { planned: planned.value, setting: this.#options } };
+    const { test } = planned.value;
+    const nemesis = { ...test.nemesis, ...(this.#optional.length > 0 && { optional: this.#optional }) };
+    return { ok: true, value: { planned: { ...planned.value, test: { ...test, nemesis } }, setting: this.#options } };
   }
 
   #load(more: Setting = {}): LoadedTest {
@@ -226,8 +230,7 @@ class Draft {
     );
     this.#add(limitMs === null ? load : { ...load, timeLimit: null });
     if (kinds.length === 0) return;
-    // Nobody asked for these kinds, so the run counts as a test of those that took effect.
-    if (!this.#has("nemesis") && kinds.length > 1) this.#add({ allowIdleKinds: "" });
+    if (!this.#has("nemesis") && kinds.length > 1) this.#optional = kinds;
     this.#add({ nemesis: kinds.join(","), faultLength, nemesisInterval });
     const isOutage = pace === OUTAGE;
     const killsAll =
@@ -309,8 +312,6 @@ function chooseWorkload(tests: readonly TestSpec[], share: number): string {
     share,
   ).name;
 }
-
-const FAILOVER_MS = 2000;
 
 /** How long faults last and how often they come, in multiples of the failover time. */
 interface Pace {

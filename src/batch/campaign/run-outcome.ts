@@ -7,7 +7,7 @@ import { columnsOf, OK } from "../../../checker/history/operation-columns.js";
 import type { History } from "../../../checker/history/operation.js";
 import { isEvidence, type RunVerdict } from "../../../checker/judge.js";
 import type { CompletionDetails } from "../../../checker/run/completion.js";
-import { countMainOperations } from "../../../checker/run/run-record.js";
+import { markLoad } from "../../../checker/run/run-record.js";
 import { definitionOf, FAULT_KINDS } from "../../../nemesis/fault.js";
 import { describeFinding } from "../../report/finding.js";
 import { describeViolations } from "../../report/violations.js";
@@ -121,7 +121,7 @@ function measureExercised(config: JudgedHistory["config"], history: History): Ex
     .filter(({ phase, fault, f }) => phase === "begin" && ids.has(fault) && RESTARTING.includes(f))
     .map(({ value }) => fieldOf(value, "nodes"));
   const leaderChanges = fieldOf(history.run?.find(({ f }) => f === "final")?.value, "leaderChanges");
-  const operations = countMainOperations(history);
+  const outcomes = columnsOf(history).type.filter((_, row) => markLoad(history)[row] === 1);
   return {
     workloads: { [config.workload.name]: 1 },
     nodes: { [config.nodes.length]: 1 },
@@ -129,10 +129,8 @@ function measureExercised(config: JudgedHistory["config"], history: History): Ex
     idle: Object.fromEntries(countEach(listEnded(false).map(({ f }) => f))),
     restarts: stopped.reduce<number>((sum, nodes) => sum + (isArray(nodes) ? nodes.length : 0), 0),
     leaderChanges: typeof leaderChanges === "number" ? leaderChanges : null,
-    operations,
-    succeeded: columnsOf(history)
-      .type.subarray(0, operations)
-      .filter((type) => type === OK).length,
+    operations: outcomes.length,
+    succeeded: outcomes.filter((type) => type === OK).length,
   };
 }
 

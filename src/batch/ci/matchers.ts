@@ -110,7 +110,7 @@ export const matchers = {
   toHaveFreshReads(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
     return matchClaim("fresh", ["has", "fresh reads only"], this.isNot === true, [given, options]);
   },
-  /** Expects that the replicas agree in the end and have all acknowledged writes. The history needs `dump` operations. */
+  /** Expects that the replicas agree in the end. The history needs `dump` operations. */
   toConverge(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
     return matchClaim("converges", ["shows that", "its replicas converge"], this.isNot === true, [given, options]);
   },

@@ -2,6 +2,7 @@
 
 import { errorMessage } from "../../../checker/base/text.js";
 import type { RunVerdict } from "../../../checker/judge.js";
+import { findTrial } from "../../../checker/run/completion.js";
 import { type Validity, worstValidity } from "../../../checker/verdict.js";
 import { requirePlan, withOptions } from "../../config/plan.js";
 import { runTest } from "../../config/run-test.js";
@@ -110,14 +111,18 @@ async function runAttempt({ test, isRecorded, earlier }: AttemptInput, options: 
   try {
     const planned = isRecorded ? test.planned : requirePlan(withOptions(test.planned.loaded, { seed }));
     const { file, out, signal, runObserver: observer } = options;
-    const { dir, verdict } = await runTest(planned, {
+    const { dir, verdict, violations } = await runTest(planned, {
       out,
       command,
       suite: { file, test: test.name },
       signal,
       observer,
     });
-    const judged = decideOutcome(test, verdict);
+    const trials = new Set(
+      violations.flatMap(({ violation }) => findTrial(verdict.verdicts, violation.operations) ?? []),
+    );
+    const where = trials.size === 0 ? "" : `Seen in: ${[...trials].join(", ")}. `;
+    const judged = decideOutcome(test, { ...verdict, because: where + verdict.because });
     return { dir, seed, command, verdict: withoutLimits(verdict, planned.test.limits), ...judged, tookMs: took() };
   } catch (error) {
     // Such as a definition that does not fit its store.

@@ -3,6 +3,7 @@
 import { type Arbitrary, constant, integer, record, subarray, tuple } from "fast-check";
 import type { TimedFault } from "../../../nemesis/index.js";
 import { type PlannedTest, restoreTest } from "../../config/plan.js";
+import { keepFaults } from "../../config/trials.js";
 import type { TestSpec } from "../../core/test-spec.js";
 import { restrictToNodes } from "./fewer-nodes.js";
 
@@ -107,6 +108,6 @@ export function applyCandidate(planned: PlannedTest, candidate: Candidate): Plan
     rate: test.rate === null || rate === null ? test.rate : (ratesToTry(test.rate)[rate] ?? test.rate),
     workload: keys === null ? workload : { ...workload, options: { ...workload.options, keys } },
   };
-  const restored = restoreTest(planned.loaded, { test: smaller, schedule: { format: 1, faults: kept } });
+  const restored = restoreTest(planned.loaded, { test: smaller, schedule: keepFaults(schedule, kept) });
   return restored.ok ? restrictToNodes(restored.value, nodes) : null;
 }

@@ -2,8 +2,7 @@
 
 import * as z from "zod";
 import { isEvidence, nameProperty } from "../../../checker/judge.js";
-import type { KindFigures } from "../../../checker/run/performance-details.js";
-import { isStuttering } from "../../../checker/run/performance-text.js";
+import type { Figures, KindFigures } from "../../../checker/run/performance-details.js";
 import { measurePerformance } from "../../../checker/run/performance.js";
 import type { TestSpec } from "../../core/test-spec.js";
 import { truncate } from "../../report/chart/format.js";
@@ -22,8 +21,9 @@ const kindFigures = z.object({
   latencyInFaults: latency,
   /** During faults, if the run had any. */
   availability: measured,
-  /** See `isStuttering`. */
-  stutters: z.boolean().exactOptional(),
+  trials: z.array(z.object({ name: z.string(), availability: measured })),
+  /** The share of the due operations that were sent, outside faults. */
+  sent: measured,
   datacenters: z.array(z.object({ name: z.string(), latency, availability: measured })),
 });
 
@@ -98,12 +98,16 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
   };
 }
 
+const measureSent = ({ ok, fail, info, unsent }: Figures): number | null =>
+  unsent === null || ok + fail + info + unsent === 0 ? null : 1 - unsent / (ok + fail + info + unsent);
+
 const selectFigures = (all: KindFigures): z.output<typeof kindFigures> => ({
   ok: all.ok,
   throughput: all.throughput,
   latency: (all.duringFaults === null ? all : all.outsideFaults)?.latency ?? null,
   latencyInFaults: all.duringFaults?.latency ?? null,
   availability: (all.duringFaults ?? all).availability,
-  stutters: isStuttering(all),
+  trials: all.trials.map(({ name, availability }) => ({ name, availability })),
+  sent: measureSent(all.outsideFaults ?? all),
   datacenters: all.datacenters.map(({ name, latency: own, availability }) => ({ name, latency: own, availability })),
 });

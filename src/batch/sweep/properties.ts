@@ -53,7 +53,7 @@ export function judgeProperties(plan: SweepPlan, settings: readonly SettingRuns[
   const checks = new Map<string, boolean>();
   for (const { name, checker, isClaimed } of all.flatMap((run) => run.checks)) {
     // Other workloads than registers have no stale reads, but a check of their own.
-    const isBuiltIn = ["linearizable", "consistency", "converges"].includes(checker);
+    const isBuiltIn = ["linearizable", "consistency", "converges", "durable"].includes(checker);
     const isExpected = isClaimed && (!isDefault || !isBuiltIn || (!hasRegisters && checker !== "converges"));
     const isViolated = all.some((run) => run.checks.some((one) => one.name === name && one.status === "invalid"));
     if (isExpected || checker === "linearizable" || (checker === "converges" && isViolated))
@@ -172,7 +172,7 @@ function findNeeded(name: string): Evidence["needs"] {
     const isAboutStaleness = expected.metric === "stale reads" || expected.metric === "staleness";
     return isAboutStaleness && expected.bound === 0 ? "fresh" : "limit";
   }
-  if (name === "fresh") return "fresh";
+  if (name === "fresh" || name === "durable") return name;
   // Linearizability implies every model of registers.
   return name.split(", ").every((model) => parseConsistencyName(model).kind !== "problem") ? "linearizable" : null;
 }

@@ -2,13 +2,14 @@
  * Answers "which setting should I use?", once for all faults of a sweep. Pure.
  *
  * Settings that guarantee what is expected come first, then those that are about as available as the best of them, and of
- * these the fastest. A setting in which nothing was seen is named only if none is guaranteed, and is never called safe.
+ * these the fastest. One whose run was invalid is never recommended. A setting in which nothing was seen is named only if none is guaranteed, and is never called safe.
  */
 
 import { formatList, formatPercent } from "../../../checker/base/text.js";
 import { formatLatency } from "../../../checker/run/performance-text.js";
 import { LOST, type Property, STALE } from "./properties.js";
 import type { SettingSummary, SweepSummary } from "./summary.js";
+import { formatAvailability } from "./sweep-text.js";
 
 export interface Recommendation {
   /** Index of the setting that is guaranteed to do what is expected; null: there is none. */
@@ -32,17 +33,13 @@ const SLOWER = 1.1;
 
 export function recommendSetting({ settings, faults, finished, planned }: SweepSummary): Recommendation {
   const working = settings.filter(({ works }) => works);
-  const intact = working.filter((one) => count(one, "violated") + count(one, "not measured") === 0);
+  const intact = working.filter(
+    (one) => one.invalid === null && count(one, "violated") + count(one, "not measured") === 0,
+  );
   const chosen = chooseBest(keepLeast(intact, (one) => count(one, "not seen")));
   const goal = describeGoal(settings[0]);
-  const stuttering = settings.filter(({ read, write }) => read.stutters || write.stutters);
-  const which = stuttering.length === settings.length ? "all settings" : formatList(stuttering.map(({ name }) => name));
   const notes = [
-    ...(stuttering.length === 0
-      ? []
-      : [
-          `With ${which}, much of the unavailable time is outages of less than a second, between which the database answered.`,
-        ]),
+    ...describeUnequalLoad(settings),
     ...(finished < planned ? [`Only ${finished} of ${planned} runs have a result.`] : []),
     ...(faults.length === 0
       ? [
@@ -58,16 +55,18 @@ export function recommendSetting({ settings, faults, finished, planned }: SweepS
       ),
     );
     const isViolated = working.length > 0 && working.every((one) => count(one, "violated") > 0);
+    const isInvalid = working.length > 0 && working.every((one) => one.invalid !== null);
     const [problem] = settings.flatMap(({ problems }) => problems);
     return {
       setting: null,
       unproven: null,
       alternative: null,
-      title: isViolated ? `No setting gives ${goal}` : "No recommendation",
+      title: isViolated ? `No setting gives ${goal}` : isInvalid ? "No setting is valid" : "No recommendation",
       sentences: [
         least === undefined
           ? `No setting completed its runs with successful reads and writes and without a crash${problem === undefined ? "." : `: ${problem}`}`
           : `${nameOf(least)} comes closest: ${describeRisks(least)}.`,
+        ...(isInvalid && !isViolated ? ["If that is acceptable, ask for less, such as --expect fresh,durable."] : []),
         ...notes,
       ],
     };
@@ -101,7 +100,7 @@ export function recommendSetting({ settings, faults, finished, planned }: SweepS
         : alternative === undefined
           ? ["No setting was clearly more available."]
           : [
-              `If availability matters more, take ${nameOf(alternative)}: ${describeAvailability(alternative)}, but ${describeRisks(alternative)}.`,
+              `${nameOf(alternative)} was more available: ${describeAvailability(alternative)}, but ${describeRisks(alternative)}.`,
             ]),
       ...notes,
     ],
@@ -119,7 +118,7 @@ const sumAmounts = (setting: SettingSummary): number =>
 
 /** An application needs both reads and writes, and an unused kind is not missed. */
 const availabilityOf = ({ read, write }: SettingSummary): number =>
-  ((read.availability ?? write.availability ?? 0) + (write.availability ?? 0)) / 2;
+  Math.min(read.availability ?? write.availability ?? 0, write.availability ?? 0);
 
 /** The time for a read and a write. */
 const latencyOf = ({ read, write }: SettingSummary): number =>
@@ -170,15 +169,36 @@ function describeRisks(setting: SettingSummary): string {
     if (state === "not seen") return `${isCount ? name : `violations of ${name}`} are not ruled out (${text})`;
     return name === STALE ? `${text} were stale` : name === LOST ? `it lost ${text}` : `${name} was violated ${text}`;
   });
-  return formatList(risks) || "it is slower";
+  return formatList(risks) || (setting.invalid === null ? "it is slower" : `a run was invalid (${setting.invalid})`);
 }
 
 function describeAvailability({ read, write }: SettingSummary): string {
-  const [writes, reads] = [write, read].map(({ availability }) =>
-    availability === null ? null : formatPercent(availability),
+  const [writes, reads] = [write, read].map(formatAvailability);
+  if (writes === null) return "the share of served operations was not measured";
+  if (writes === reads) return `${writes} of reads and writes were served`;
+  return `${writes} of writes${reads === null ? "" : ` and ${reads} of reads`} were served`;
+}
+
+/** A setting whose clients are busy sends less, which flatters its latency and lowers its share of served operations. */
+function describeUnequalLoad(settings: readonly SettingSummary[]): readonly string[] {
+  const sentBy = ({ read, write }: SettingSummary): number => Math.min(read.sent ?? 1, write.sent ?? 1);
+  const [least, most] = [keepLeast(settings, sentBy)[0], keepLeast(settings, (one) => -sentBy(one))[0]];
+  const lists = new Set(
+    settings.filter(({ runs }) => runs > 0).map(({ trials }) => trials.map(({ name }) => name).join()),
   );
-  if (writes === reads) return `reads and writes were available ${writes ?? "an unknown share"} of the time`;
-  return `writes were available ${writes ?? "an unknown share"} of the time${reads === null ? "" : ` and reads ${reads}`}`;
+  return [
+    ...(least === undefined || most === undefined || SLOWER * sentBy(least) >= sentBy(most)
+      ? []
+      : [
+          `The settings did not get the same load: outside faults, ${formatPercent(sentBy(least))} of the due operations were sent with ${least.name}, ` +
+            `and ${formatPercent(sentBy(most))} with ${most.name}. Lower --rate, or add --clients.`,
+        ]),
+    ...(lists.size < 2
+      ? []
+      : [
+          "The settings differ in their nodes, leaders or failover times, and so did not get the same trials: name them with --trials.",
+        ]),
+  ];
 }
 
 function describeCost(chosen: SettingSummary, all: readonly SettingSummary[], faults: readonly string[]): string {

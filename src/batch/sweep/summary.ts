@@ -21,17 +21,21 @@ export interface MeanLatency {
   readonly samples: number;
 }
 
-/** Of reads or of writes. Null always means "not measured". */
-export interface KindSummary {
+/** The share of the due operations that were served: its mean over the runs, and the lowest and highest of them. */
+export interface Served {
+  readonly availability: number | null;
+  readonly range?: readonly [number, number];
+}
+
+/** Of reads or of writes, which are served during faults if there were any. Null always means "not measured". */
+export interface KindSummary extends Served {
   readonly ok: number;
   readonly throughput: number | null;
   /** Without faults: from the runs that had none, or else from the time between faults. */
   readonly latency: MeanLatency | null;
   readonly latencyInFaults: MeanLatency | null;
-  /** The share of the time in which a client was served, during faults if there were any. */
-  readonly availability: number | null;
-  /** In some run, much of the rest was outages of less than a second. */
-  readonly stutters: boolean;
+  /** The share of the due operations that its clients could send outside faults. */
+  readonly sent: number | null;
 }
 
 type ByKind<T> = { readonly [kind in OperationKind]: T };
@@ -55,6 +59,10 @@ export interface SettingSummary extends ByKind<KindSummary> {
   readonly works: boolean;
   /** For each choice of faults, if there are several. */
   readonly byFaults: readonly (ByKind<KindSummary> & { readonly name: string })[];
+  /** For each trial by name, if a run has several. */
+  readonly trials: readonly (ByKind<Served> & { readonly name: string })[];
+  /** Why one of its runs is invalid; null: none is. */
+  readonly invalid: string | null;
   /** For the clients in each data centre, if there are several. */
   readonly datacenters: readonly (ByKind<Pick<KindSummary, "latency" | "availability">> & { readonly name: string })[];
   /** Folders of its runs within `runs/`. */
@@ -138,6 +146,8 @@ export function summarizeSweep(
         read: summarizeKind(runsOf([index]), "read"),
         write: summarizeKind(runsOf([index]), "write"),
       })),
+      trials: summarizeTrials(own),
+      invalid: own.filter(({ status }) => status === "invalid").map(explainInvalid)[0] ?? null,
       datacenters: summarizeDatacenters(own),
       folders: own.flatMap(({ dir }) => dir ?? []),
     };
@@ -178,9 +188,29 @@ function summarizeKind(runs: readonly MeasuredRun[], kind: OperationKind): KindS
     latency: meanLatency(usual.map(({ latency }) => latency)),
     latencyInFaults: meanLatency(figuresOf(runs).map(({ latencyInFaults }) => latencyInFaults)),
     availability: meanOf(troubled.map(({ availability }) => availability)),
-    stutters: troubled.some(({ stutters }) => stutters === true),
+    // Runs with other faults are no repetitions.
+    ...(new Set(runs.map(({ setting }) => setting)).size === 1 && summarizeServed(troubled)),
+    sent: meanOf(usual.map(({ sent }) => sent)),
   };
 }
+
+function summarizeServed(runs: readonly Served[]): Served {
+  const shares = runs.flatMap(({ availability }) => availability ?? []);
+  const range = [Math.min(...shares), Math.max(...shares)] as const;
+  return { availability: meanOf(shares), ...(range[0] < range[1] && { range }) };
+}
+
+function summarizeTrials(runs: readonly MeasuredRun[]): SettingSummary["trials"] {
+  const listTrials = (kind: OperationKind) =>
+    runs.flatMap((run) => ((run[kind]?.trials.length ?? 0) > 1 ? run[kind]!.trials : []));
+  const summarize = (kind: OperationKind, trial: string) =>
+    summarizeServed(listTrials(kind).filter(({ name }) => name === trial));
+  const names = new Set([...listTrials("read"), ...listTrials("write")].map(({ name }) => name));
+  return [...names].sort().map((name) => ({ name, read: summarize("read", name), write: summarize("write", name) }));
+}
+
+const explainInvalid = ({ problem, checks }: MeasuredRun): string =>
+  checks.find(({ isClaimed, status }) => isClaimed && status === "invalid")?.name ?? problem?.because ?? "invalid";
 
 /** A run is also unknown if nothing is expected of it. */
 const explainUnknown = ({ problem, checks }: MeasuredRun): string =>

@@ -5,7 +5,7 @@ import { FEW_SAMPLES_NOTE, formatLatency } from "../../../checker/run/performanc
 import type { Property } from "./properties.js";
 import type { SweepReport } from "./recommendation.js";
 import { isClosedLoop } from "./sweep-plan.js";
-import type { KindSummary, MeanLatency, SettingSummary } from "./summary.js";
+import type { MeanLatency, Served, SettingSummary } from "./summary.js";
 
 const MISSING = "-";
 
@@ -16,8 +16,8 @@ export function formatSweepTable({ settings, plan }: SweepReport): readonly stri
     ...(isClosedLoop(plan) ? ["ok/s"] : []),
     "write p50/p99",
     "read p50/p99",
-    "writes up",
-    "reads up",
+    "writes served",
+    "reads served",
     ...(settings[0]?.properties ?? []).map(({ name }) => name),
   ];
   const rows = settings.map((one) =>
@@ -29,15 +29,44 @@ export function formatSweepTable({ settings, plan }: SweepReport): readonly stri
       ...one.properties.map(formatProperty),
     ].map((cell) => cell.replaceAll("\u00a0", " ")),
   );
+  const lines = alignColumns(head, rows);
+  const trials = listTrialNames(settings);
+  const byTrial = settings.map((one) => [one.name, ...trials.map((name) => formatTrial(one, name) ?? MISSING)]);
+  return [
+    ...lines,
+    ...(lines.some((line) => /s\*/.test(line)) ? [FEW_SAMPLES_NOTE] : []),
+    // A long row would wrap, so the trials come in groups.
+    ...trials.flatMap((_, i) => {
+      const select = (row: readonly string[]) => [row[0]!, ...row.slice(i + 1, i + 1 + TRIALS_PER_ROW)];
+      return i % TRIALS_PER_ROW > 0
+        ? []
+        : ["", ...alignColumns(select(["writes / reads", ...trials]), byTrial.map(select))];
+    }),
+  ];
+}
+
+const TRIALS_PER_ROW = 4;
+
+const listTrialNames = (settings: readonly SettingSummary[]): readonly string[] => [
+  ...new Set(settings.flatMap(({ trials }) => trials.map(({ name }) => name))),
+];
+
+function formatTrial({ trials }: SettingSummary, name: string): string | null {
+  const trial = trials.find((one) => one.name === name);
+  const shares = trial && [trial.write, trial.read].map((kind) => formatAvailability(kind) ?? MISSING);
+  return shares?.join(" / ").replaceAll("\u00a0", " ") ?? null;
+}
+
+/** Leaves out columns without a figure. */
+function alignColumns(head: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
   const kept = [...head.keys()].filter((i) => rows.some((row) => row[i] !== MISSING));
   const widths = head.map((title, i) => Math.max(title.length, ...rows.map((row) => row[i]!.length)));
-  const lines = [head, ...rows].map((row) =>
+  return [head, ...rows].map((row) =>
     kept
       .map((i) => row[i]!.padEnd(widths[i]!))
       .join("  ")
       .trimEnd(),
   );
-  return lines.some((line) => /s\*/.test(line)) ? [...lines, FEW_SAMPLES_NOTE] : lines;
 }
 
 const formatProperty = ({ state, text }: Property): string =>
@@ -46,8 +75,12 @@ const formatProperty = ({ state, text }: Property): string =>
 export const formatPercentiles = (latency: MeanLatency | null): string | null =>
   latency && `${formatLatency(latency.p50)} / ${formatLatency(latency.p99)}`;
 
-export const formatAvailability = ({ availability }: Pick<KindSummary, "availability">): string | null =>
-  availability === null ? null : formatPercent(availability);
+/** As a range if the repetitions differ. */
+export function formatAvailability({ availability, range }: Served): string | null {
+  if (availability === null) return null;
+  const [low, high = ""] = (range ?? [availability, availability]).map((share) => formatPercent(share));
+  return low === high ? high : `${low?.replace(/\s%$/, "")}..${high}`;
+}
 
 /** Successful reads and writes per second. */
 export const throughputOf = ({ read, write }: SettingSummary): number | null =>

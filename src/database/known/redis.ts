@@ -60,7 +60,7 @@ const defineServer =
       client: (at) => createClient(() => RedisConnection.open(at.connect(), password.forClient()), settings),
       // Sentinel needs some seconds for a failover, and so do the replicas to follow.
       shapes: { except: [] },
-      run: { ...RUN_DEFAULTS, ...(hasSentinel ? { nemesisInterval: "10", timeLimit: "20" } : {}) },
+      run: { ...RUN_DEFAULTS, ...(hasSentinel ? { timeLimit: "20" } : {}) },
       campaign: {
         failoverMs: 2000,
         nodes: [3, 1, 3],

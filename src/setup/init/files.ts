@@ -13,19 +13,16 @@ export const formatBuiltInSuite = (
   database: KnownDatabase,
 ): string => `# What ${name} must guarantee under faults. Run it with \`npx kvtest ci\`.
 database: ${name}
-run: { time-limit: 20s } # options of \`kvtest run\` for all tests
-retries: 2 # after a missed limit, never after a proven violation
 
-# Without \`expect\`, a test requires what the documentation promises. To require more: expect: [linearizable, p99 < 500ms]
 # Settings for \`run: { set: name=value }\`, the default first:
 ${listSettings(database)
   .map((line) => `#   ${line}\n`)
-  .join("")}tests:
-  - { name: no faults }
-  - { name: partitions, run: { nemesis: partition } }
-  - { name: kills, run: { nemesis: kill } }
-  - { name: all nodes are killed at once, run: { nemesis: kill, target: all } }
-  # As root: - { name: all nodes lose power, run: { faults: at 4s damage all lose-unsynced } }
+  .join("")}${ABOUT_TRIALS}`;
+
+const ABOUT_TRIALS = `# Without a list of tests, \`npx kvtest ci\` runs all trials; --list names them. To leave some out and add your own:
+#   run: { trials: [all, not all nodes, two down: "at 0s kill n1,n2 for 3s"] }
+# To require more than the database promises:
+#   tests: [{ name: limits, run: { nemesis: partition }, expect: [converges within 5s, p99 < 500ms] }]
 `;
 
 /** A comment above each field of a definition, in the order of the file. */
@@ -66,19 +63,12 @@ export function formatOwnSuite(
     const comments = comment === "" ? [] : comment.split("\n").map((line) => `# ${line}`);
     return value === undefined ? [] : [...comments, ...formatField(field, value)];
   });
-  return `# \`npx kvtest run\` tests this database, and \`npx kvtest ci\` runs the tests below. After a change: \`npx kvtest doctor\`.
+  return `# \`npx kvtest run\` tests this database, and \`npx kvtest ci\` runs all trials. After a change: \`npx kvtest doctor\`.
 # All fields: node_modules/kvtest/src/batch/ci/README.md
 database:
 ${lines.map((line) => `  ${line}\n`).join("")}
-run: { ${nodes === null ? "" : `nodes: ${nodes}, `}time-limit: 10s, rate: 200 } # options of \`kvtest run\` for all tests
-retries: 2 # after a missed limit, never after a proven violation
-tests:
-  - { name: no faults, run: { workload: unique-register, rate: max } } # rare defects need many operations
-  - { name: network partitions, run: { nemesis: partition, workload: unique-register, fault-length: 2s..3s, time-limit: 20s } }
-  - { name: killed nodes, run: { nemesis: kill } }
-  - { name: all nodes are killed at once, run: { nemesis: kill, target: all } } # remove it if data is in memory only
-  # - { name: limits, run: { nemesis: partition }, expect: [converges within 5s, lost writes = 0] }
-`;
+run: { ${nodes === null ? "" : `nodes: ${nodes}, `}rate: 200 } # options of \`kvtest run\`
+${ABOUT_TRIALS}`;
 }
 
 interface WorkflowSteps {

@@ -80,7 +80,7 @@ test("a suite in YAML is parsed, and its tests override the common flags", async
 
 test.each([...DATABASES])("the suite that kvtest init --db %s writes is valid", async (name, database) => {
   const suite = await load("kvtest.config.yaml", formatBuiltInSuite(name, database));
-  expect(suite.tests.map(({ planned }) => planned.test.database.name)).toEqual(Array(4).fill(name));
+  expect(suite.tests.map(({ planned }) => planned.test.database.name)).toEqual([name]);
 });
 
 test("all problems are reported with their lines", async () => {
@@ -168,7 +168,6 @@ test("a module that throws or exports no suite is reported without a stack trace
     expect.stringContaining("RangeError: too small"),
   ]);
   expect(await problemsOf("kvtest.config.mjs", "export default { test: [] };")).toEqual([
-    expect.stringContaining("tests: "),
     expect.stringContaining('"test"'),
   ]);
 });

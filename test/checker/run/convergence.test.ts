@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkConvergence } from "../../../checker/run/convergence.js";
+import { checkConvergence, checkDurability } from "../../../checker/run/convergence.js";
 import { formatValue } from "../../../checker/history/canonical.js";
 import type { FaultEvent, Json } from "../../../checker/history/event.js";
 import { endOf, type Operation } from "../../../checker/history/operation.js";
@@ -36,8 +36,7 @@ test("replicas with equal contents agree, and the time to agree counts from the 
   expect(verdict).toEqual({
     checker: "converges",
     status: "valid",
-    because:
-      "All 2 replicas agree on 1 key, 9 ms after the last fault and write; no acknowledged write is missing at the end, no phantom values.",
+    because: "All 2 replicas agree on 1 key, 9 ms after the last fault and write.",
     witness: [],
     details: {
       agreed: true,
@@ -177,12 +176,32 @@ test("replicas that differ before the timeout are unknown, not invalid", () => {
 
 test("an acknowledged write that no replica holds is lost", () => {
   const verdict = check(w(0, 1, 1), w(2, 3, 2), dump(4, "n1", { x: [1] }), dump(6, "n2", { x: [1] }));
-  expect(verdict.status).toBe("invalid");
   expect(verdict.details.lost).toEqual([{ key: "x", value: 2, invoked: 2 }]);
-  expect(verdict.witness).toEqual([2, 3, 4, 5, 6, 7]);
-  expect(verdict.because).toBe(
-    '1 acknowledged write is lost: 2, written to "x" by client 1 (#2), is on no replica and was not overwritten.',
-  );
+  expect(checkDurability(verdict)).toMatchObject({
+    status: "invalid",
+    witness: [2, 4, 6],
+    because: '1 acknowledged write is lost: 2, written to "x" (#2), is on no replica and was not overwritten.',
+  });
+  // That is no failure to converge.
+  expect(verdict.status).toBe("valid");
+});
+
+test("under a weak model, a write is lost only if its node knew the value that remains", () => {
+  const count = (held: Json, ...lines: Line[]) =>
+    checkConvergence(history([...lines, dump(20, "n1", held), dump(22, "n2", held)]), { isWeak: true }).details
+      .lostCount;
+  const [first, second] = [w(0, 1, 1, on("n1")), w(6, 7, 2, on("n2"))];
+  // With Lamport clocks, the second write may have the lower timestamp.
+  expect(count({ x: [1] }, first, second)).toBe(0);
+  expect(count({ x: [1] }, first, r(2, 3, 1, on("n1")), second)).toBe(0);
+  expect(count({ x: [1] }, first, r(2, 3, 1, on("n2")), second)).toBe(1);
+  expect(count({ x: [1] }, first, w(2, 3, 1, on("n2")), r(4, 5, 1, on("n2")), second)).toBe(0);
+  expect(count({ x: [1] }, first, w(6, 7, 2, on("n1")))).toBe(1);
+  expect(count({}, first, second)).toBe(2);
+});
+
+test("durability is unknown if a replica was not read", () => {
+  expect(checkDurability(check(w(0, 1, 1), dump(4, "n1", {}), dump(6, "n2", null, failed))).status).toBe("unknown");
 });
 
 test("a write to a key that no replica has is lost", () => {
@@ -191,6 +210,7 @@ test("a write to a key that no replica has is lost", () => {
 
 test("an acknowledged write is not lost if an overlapping, later or indefinite write may have replaced it", () => {
   const both = (value: Json) => [dump(20, "n1", { x: [value] }), dump(22, "n2", { x: [value] })];
+  const check = (...lines: Line[]) => checkDurability(checkConvergence(history(lines)));
   expect(check(w(0, 3, 1), w(2, 5, 2), ...both(1)).status).toBe("valid");
   expect(check(w(0, 1, 1), w(2, 3, 2), ...both(2)).status).toBe("valid");
   expect(check(w(0, null, 1), w(2, 3, 2), ...both(1)).status).toBe("valid");
@@ -307,7 +327,8 @@ test("lost writes are exactly those that no order of the writes explains", () =>
     const writes = random.operations.filter((op) => op.f === "write");
     const shownValues = [one, two].flatMap((state) => (state as { x?: Json[] }).x ?? []);
     const expected = writes.filter((op) => op.type === "ok" && !explainable(op, writes, shownValues));
-    const { details, status } = checkConvergence(random);
+    const verdict = checkConvergence(random);
+    const [{ details }, { status }] = [verdict, checkDurability(verdict)];
     expect(
       details.lost.map(({ invoked }) => invoked),
       JSON.stringify(random.operations),
@@ -323,9 +344,7 @@ test("a lost write that was overwritten later is reported, but does not change t
   const rolledBack = [w(0, 1, 1), w(2, 3, 2), r(4, 5, 1), w(6, 7, 3)];
   const agreed = checkConvergence(history([...rolledBack, dump(10, "n1", { x: [3] }), dump(12, "n2", { x: [3] })]));
   expect(agreed).toMatchObject({ status: "valid", details: { lostCount: 0, disappearedCount: 1 } });
-  expect(agreed.because).toContain(
-    "1 acknowledged write disappeared in later reads, but was overwritten at the end: lost, or hidden by stale reads.",
-  );
+  expect(checkDurability(agreed).status).toBe("valid");
   const lost = checkConvergence(history([...rolledBack, dump(10, "n1", { x: [1] }), dump(12, "n2", { x: [1] })]));
-  expect(lost).toMatchObject({ status: "invalid", details: { lostCount: 2, disappearedCount: 0 } });
+  expect(lost).toMatchObject({ details: { lostCount: 2, disappearedCount: 0 } });
 });

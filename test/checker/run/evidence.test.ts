@@ -21,7 +21,7 @@ const exit = (more: Line = {}): readonly Line[] =>
   note("exit", { node: "n2", state: "running", status: "exit code 2", log: ["panic: oops"], allowed: null, ...more });
 
 const COMPLETE = {
-  start: note("start", { faults: ["f1"], serving: ["n1", "n2"], allowIdleFaults: false, seesExits: true }),
+  start: note("start", { faults: ["f1"], serving: ["n1", "n2"], seesExits: true }),
   early: [...call("n1", "write", 1), ...call("n2", "read", 1)],
   begin: fault("f1", "begin"),
   during: call("n1", "read", 1),
@@ -33,8 +33,6 @@ const COMPLETE = {
   reads: note("final-reads"),
   end: note("end", { interrupted: false }),
 };
-
-const PARTITION = { begin: fault("f1", "begin", "partition"), heal: fault("f1", "end", "partition") };
 
 function judge(changes: Partial<typeof COMPLETE>, options: Partial<JudgeOptions> = {}) {
   const lines = Object.values({ ...COMPLETE, ...changes }).flat();
@@ -94,21 +92,24 @@ test("a violation stays one if the run was interrupted later", () => {
   );
 });
 
-/** Each of the nodes accepts a write and refuses the next, as a leader that is deposed. */
-const deposeEach = (nodes: readonly string[]) =>
-  nodes.flatMap((node) => [...call(node, "write", 1), ...call(node, "write", 1, "fail")]);
+const lose = (lateMs: number) => ({
+  final: [...note("unrecovered", { lost: ["n2 serves no write"], waitedMs: 30_000, lateMs }), ...COMPLETE.final],
+  early: [...note("trial", { name: "n2 down" }), ...COMPLETE.early],
+});
 
-test("nodes that took turns at accepting writes must all accept one at the end", () => {
-  const writes = (...nodes: readonly string[]) => nodes.flatMap((node) => call(node, "write", 1));
-  expect(judge({ early: writes("n1", "n2", "n1", "n2", "n1", "n2") })).toContain(
-    "n2 accepted writes before, but none after",
+test("a database that no longer serves what it served before did not recover, unless kvtest itself could not run", () => {
+  expect(judge(lose(100))).toMatch(
+    /^invalid: The database did not recover: 30 s after the trial "n2 down", n2 serves no write/,
   );
-  const turns = (count: number) => deposeEach(Array.from({ length: count }, (_, i) => `n${2 - (i % 2)}`));
-  expect(judge({ ...PARTITION, during: turns(20) })).toContain("n2 accepted writes before, but none after");
-  expect(judge({ ...PARTITION, during: turns(10) })).toMatch(/^valid/);
-  expect(judge({ during: turns(10) })).toContain("n2 accepted writes before, but none after");
-  // A leader that hands over is no such case.
-  expect(judge({ early: writes("n2", "n2", "n1", "n1") })).toMatch(/^valid/);
+  expect(judge(lose(20_000))).toMatch(/^unknown: .*too busy to run kvtest for 20 s/);
+});
+
+test("a pass names its trials, what was read back, and what was not tested", () => {
+  const untested = [{ what: "deletes", why: "no request" }];
+  const start = note("start", { faults: ["f1"], serving: [], untested });
+  expect(judge({ start, early: lose(0).early })).toContain(
+    "Trials: n2 down. Read back: the last of 1 acknowledged write to each of 1 key. Not tested: deletes (no request).",
+  );
 });
 
 test("a node that exits by itself or does not start again fails the run", () => {
@@ -200,21 +201,20 @@ test("a suspicion of the client does not change the verdict", () => {
 
 test.each<[string, Line, readonly Line[], string]>([
   ["nothing allows it", {}, inject("pause", {}, { effective: false }), "unknown"],
-  ["idle faults are allowed", { allowIdleFaults: true }, inject("pause", {}, { effective: false }), "valid"],
-  ["idle kinds are allowed", { allowIdleKinds: true }, inject("pause", {}, { effective: false }), "valid"],
-  ["the permission is malformed", { allowIdleFaults: "no" }, inject("pause", {}, { effective: false }), "unknown"],
-  ["the nodes went around it", {}, inject("kill", {}, { effective: false, bypassed: true }), "unknown"],
-  ["it never began", { allowIdleFaults: true }, [], "unknown"],
-  ["it is stuck", { allowIdleFaults: true }, inject("pause", {}, { effective: false, stuck: true }), "unknown"],
+  ["another kind is optional", { optional: ["kill"] }, inject("pause", {}, { effective: false }), "unknown"],
+  ["its kind is optional", { optional: ["pause"] }, inject("pause", {}, { effective: false }), "valid"],
+  ["the permission is malformed", { optional: "pause" }, inject("pause", {}, { effective: false }), "unknown"],
+  [
+    "the nodes went around it",
+    { optional: ["kill"] },
+    inject("kill", {}, { effective: false, bypassed: true }),
+    "unknown",
+  ],
+  ["it never began", { optional: ["pause"] }, [], "unknown"],
+  ["it is stuck", { optional: ["pause"] }, inject("pause", {}, { effective: false, stuck: true }), "unknown"],
 ])("the verdict on a fault without effect follows the plan: %s", (_, plan, lines, status) => {
   const start = note("start", { faults: ["f1", "f2"], serving: [], ...plan });
   expect(judge({ start, during: [...COMPLETE.during, ...lines] }).split(":")[0]).toBe(status);
-});
-
-test("idle kinds of faults are not allowed if no kind took effect", () => {
-  const start = note("start", { faults: ["f1"], serving: [], allowIdleKinds: true });
-  const heal = [{ ...COMPLETE.heal[0], value: { effective: false } }];
-  expect(judge({ start, heal })).toMatch(/^unknown: .*had no effect/);
 });
 
 test.each<[string, Partial<typeof COMPLETE>]>([
@@ -279,19 +279,4 @@ test("only a start that overlaps another fault is excused, and none after the la
   expect(judge({ during: [...COMPLETE.during, ...exit()], end: note("end", { interrupted: true }) })).toMatch(
     /^invalid/,
   );
-});
-
-test("a few turns at writing count only between two faults, or if nothing has failed on these nodes", () => {
-  const writes = (nodes: string) => nodes.split(" ").flatMap((node) => call(node, "write", 1));
-  const turns = writes("n1 n2 n1 n2 n1 n2");
-  expect(judge({ heal: [...COMPLETE.heal, ...writes("n2 n1 n2 n1 n2 n1")] })).toContain("n2 accepted writes before");
-  const deposed = deposeEach(["n1", "n2", "n1", "n2"]);
-  expect(judge({ ...PARTITION, during: [...deposed, ...deposed] })).toMatch(/^valid/);
-  expect(judge({ early: writes("n1 n2 n1") })).toContain("n2 accepted writes before");
-  expect(judge({ early: deposed, heal: [...COMPLETE.heal, ...deposed] })).toMatch(/^valid/);
-  // A node that is down says nothing about the others.
-  const besideDown = ["n2", "n1", "n2"].flatMap((node) => [...call("n3", "write", 1, "fail"), ...writes(node)]);
-  expect(judge({ during: besideDown })).toContain("n2 accepted writes before");
-  expect(judge({ early: writes("n2 n2 n2 n2 n1 n1 n1 n1") })).toMatch(/^valid/);
-  expect(judge({ early: turns, write: [...call("n2", "write", 2), ...COMPLETE.write] })).toMatch(/^valid/);
 });

@@ -97,7 +97,7 @@ test("reads and writes are separate, and a transaction is a write if it writes",
     ]),
   );
   expect(read).toMatchObject({ ok: 2, fail: 0, throughput: 20, latency: { samples: 2, mean: { ms: 3 } } });
-  expect(write).toMatchObject({ ok: 2, fail: 1, rejected: 1, availability: 1, latency: { mean: { ms: 7.5 } } });
+  expect(write).toMatchObject({ ok: 2, fail: 1, rejected: 1, latency: { mean: { ms: 7.5 } } });
   expect(errors).toEqual({ mismatch: 1 });
 });
 
@@ -129,11 +129,8 @@ describe("latency", () => {
     expect(writesOf(timedOut).latency?.p95.ms).toBe(2);
     expect(measurePerformance(recorded(timedOut, [[1000, 7, 99]])).write).toMatchObject({
       unsent: 99,
-      latency: { samples: 200, p95: { ms: 1000, isLowerBound: true } },
+      latency: { samples: 199, p95: { ms: 1000, isLowerBound: true } },
     });
-    // 299 values, of which the largest are 1000, 990, 980, ...
-    const stalled = recorded([...around, w(1000, 2000, 1, { process: 0 })], [[1000, 0, 99]]);
-    expect(measurePerformance(stalled).write?.latency?.p95).toMatchObject({ ms: 860, isLowerBound: false });
   });
 });
 
@@ -141,81 +138,49 @@ describe("an outage", () => {
   test("of writes is not hidden by reads, and has the same length with timeouts, refusals and one long wait", () => {
     const reads = steady(3, 5003, { f: "read", process: 1 });
     for (const down of [
-      [w(1000, 2500, 1, TIMEOUT), w(2501, 4000, 1, TIMEOUT)],
-      steady(1000, 4000, REFUSED),
-      [w(1000, 4000, 1, { process: 0 })],
+      [w(1000, 2500, 1, TIMEOUT), w(2501, 3999, 1, TIMEOUT), w(4000, 4002, 1, { process: 0 })],
+      [...steady(1000, 4000, REFUSED), w(4000, 4002, 1, { process: 0 })],
+      [w(1000, 4002, 1, { process: 0 })],
     ]) {
-      const given = history([...reads, ...steady(0, 1000), ...down, ...steady(4010, 5000)], partition(999, 4000));
+      const given = history([...reads, ...steady(0, 1000), ...down, ...steady(4010, 5000)], partition(999, 3998));
       const { read, write } = measurePerformance(given);
-      expect(write?.outages).toEqual([{ fromMs: 999, toMs: 4000 }]);
-      expect([read?.availability, write?.duringFaults?.availability, write?.outsideFaults?.availability]).toEqual([
-        1, 0, 1,
-      ]);
-      expect(describeService(given)).toBe(
-        "Writes were unavailable for 3 of 5 s, during partition f1. Reads were always available.",
+      expect([read?.longestOutageMs, write?.longestOutageMs]).toEqual([2, 3002]);
+      expect([write?.duringFaults?.longestOutageMs, write?.outsideFaults?.longestOutageMs]).toEqual([2998, 4]);
+      expect(describeService(given)).toMatch(
+        /^Writes: longest outage 3(.0+)? s( \(partition f1\))?. Reads: longest outage 2.0 ms.$/,
       );
     }
   });
 
-  test("is neither a time without operations nor one of slow service", () => {
-    const slow = [1000, 1401, 1802].map((from) => w(from, from + 400, 1, { process: 0 }));
-    expect(writesOf([...steady(0, 1000), ...slow, ...steady(9000, 9100)])).toMatchObject({
-      availability: 1,
-      longestOutageMs: 0,
-    });
+  test("is not a time in which nobody asked", () => {
+    expect(writesOf([...steady(0, 1000), ...steady(9000, 9100)]).longestOutageMs).toBe(2);
   });
 
-  test("includes one long wait after another if a partition stops all answers, but not if a delay slows them", () => {
-    const waits = Array.from({ length: 9 }, (_, i) => w(101 + 901 * i, 1001 + 901 * i, 1, { process: 0 }));
-    const faults = partition(100, 8210);
-    const delay = faults.map((event) => ({ ...event, f: "delay" }));
-    expect(writesOf([...steady(0, 50), ...waits], faults).availability).toBeLessThan(0.02);
-    expect(writesOf([...steady(0, 50), ...waits], delay).availability).toBe(1);
+  test("of a store that is always slow is found too", () => {
+    const slow = [0, 400, 800, 4000, 4400].map((from) => w(from, from + 399, 1, { process: 0 }));
+    expect(writesOf([...slow, w(1200, 3999, 1, { process: 0 })]).longestOutageMs).toBe(2799);
   });
 
-  test("that is many short ones is called that", () => {
-    const waits = Array.from({ length: 9 }, (_, i) => [
-      w(100 + 500 * i, 590 + 500 * i, 1, { process: 0 }),
-      w(591 + 500 * i, 593 + 500 * i, 1, { process: 0 }),
-    ]);
-    const given = history([...steady(0, 100), ...waits.flat(), ...steady(4610, 5000)], partition(95, 4600));
-    expect(describeService(given)).toMatch(/unavailable for 4\.\d of 5 s, in 9 outages of at most 0\.5 s, during/);
+  test("of writes includes the time in which they could not be sent, because reads hung", () => {
+    const lines = [...steady(0, 1000), r(1000, 3000, 1, { process: 0 }), ...steady(3010, 4000)];
+    expect(measurePerformance(recorded(lines, [[1000, 0, 200]])).write?.longestOutageMs).toBe(2012);
   });
 
   test("does not end with a compare-and-set that fails, and includes endless aborts", () => {
     const mismatches = steady(1003, 2003, { process: 1, f: "cas", type: "fail", error: "mismatch" });
     const around = [...steady(0, 1000), ...steady(2000, 3000)];
     const aborts = steady(1000, 2000, { type: "fail", error: "conflict" });
-    expect(writesOf([...around, ...mismatches, ...steady(1000, 2000, REFUSED)]).longestOutageMs).toBe(1001);
-    expect(writesOf([...around, ...aborts]).longestOutageMs).toBe(1001);
-    expect(writesOf([...around, ...aborts.slice(0, 5), ...mismatches]).availability).toBe(1);
+    expect(writesOf([...around, ...mismatches, ...steady(1000, 2000, REFUSED)]).longestOutageMs).toBe(1002);
+    expect(writesOf([...around, ...aborts]).longestOutageMs).toBe(1002);
+    expect(writesOf([...around, ...mismatches]).longestOutageMs).toBe(2);
   });
 
   test.each(["write", "send"])("includes the time in which every %s is refused, whatever the error is called", (f) => {
     const refused = steady(1000, 2000, { f, type: "fail", error: "not-found: no such stream" });
     expect(writesOf([...steady(0, 1000, { f }), ...refused, ...steady(2000, 3000, { f })])).toMatchObject({
       rejected: 0,
-      longestOutageMs: expect.closeTo(1000, -1.5),
+      longestOutageMs: 1002,
     });
-  });
-
-  test("of one node lowers the availability by its share of the clients", () => {
-    const n2 = { process: 1, node: "n2" };
-    const given = history([
-      ...steady(0, 2000, { node: "n1" }),
-      ...steady(3, 1003, n2),
-      ...steady(1003, 2003, { ...n2, ...REFUSED }),
-    ]);
-    const { availability, outages, nodes } = measurePerformance(given).write!;
-    expect(outages).toEqual([]);
-    expect(availability).toBeCloseTo(0.75, 2);
-    expect(nodes.map((node) => [node.name, node.availability?.toFixed(2)])).toEqual([
-      ["n1", "1.00"],
-      ["n2", "0.50"],
-    ]);
-    expect(describeService(given)).toBe(
-      "Writes were available to the average client 75.0 % of the time (50.0 % on n2).",
-    );
   });
 
   test("belongs to its fault, which has a time to recover unless the outage never ends", () => {
@@ -227,35 +192,47 @@ describe("an outage", () => {
     ];
     const given = history(lines, [...partition(999, 2000), ...partition(3999, 5000, "f2")]);
     expect(measurePerformance(given).faults.map(({ write }) => write)).toEqual([
-      { outageMs: 1498, recoveryMs: 497 },
-      { outageMs: 1993, recoveryMs: null },
+      { outageMs: 1502, recoveryMs: 502 },
+      { outageMs: 1992, recoveryMs: null },
     ]);
-    expect(describeService(given)).toBe("Writes were unavailable for 3.5 of 6 s, during both partitions.");
   });
 
-  test("gives no time to recover beyond the next fault, and is not blamed on a fault that only touches it", () => {
+  test("gives no time to recover beyond the next fault", () => {
     const lines = [...steady(0, 1000), ...steady(1000, 4000, REFUSED), ...steady(4000, 6000)];
     const faults = [...partition(999, 2000), ...partition(2500, 3000, "f2"), ...partition(2800, 3500, "f3")];
     expect(measurePerformance(history(lines, faults)).faults.map(({ write }) => write)).toEqual([
-      { outageMs: 1501, recoveryMs: 500, isCut: true },
-      { outageMs: 1497, recoveryMs: 0, isCut: true },
-      { outageMs: 1197, recoveryMs: 497 },
+      { outageMs: 1500, recoveryMs: 500, isCut: true },
+      { outageMs: 1502, recoveryMs: 0, isCut: true },
+      { outageMs: 1202, recoveryMs: 502 },
     ]);
-    expect(describeService(history(lines, [...partition(999, 2000), ...partition(3980, 5000, "f2")]))).toBe(
-      "Writes were unavailable for 3 of 6 s, during partition f1.",
-    );
   });
 });
 
-test("start-up is left out, unless it is long or reaches a fault", () => {
-  const upAt = (ms: number, end: number) => [...steady(0, ms, REFUSED), ...steady(ms, end)];
-  expect(measurePerformance(history(upAt(500, 3000)))).toMatchObject({
+test("what was served is a share of what was due, for all nodes and for each", () => {
+  const n2 = { process: 1, node: "n2" };
+  const lines = [
+    w(0, 1, 1, { node: "n1" }),
+    ...steady(10, 2010, { node: "n1" }),
+    ...steady(13, 1013, n2),
+    ...steady(1013, 1513, { ...n2, ...REFUSED }),
+    ...steady(1513, 1613, { ...n2, f: "cas", type: "fail", error: "mismatch" }),
+  ];
+  const { availability, nodes } = measurePerformance(recorded(lines, [[1013, 0, 50]])).write!;
+  expect(availability).toBe(300 / 400);
+  expect(nodes).toMatchObject([
+    { name: "n1", availability: 1, longestOutageMs: 2 },
+    { name: "n2", availability: 100 / 200, longestOutageMs: 492 },
+  ]);
+  expect(writesOf(lines).availability).toBeNull();
+});
+
+test("the start-up of a run is left out, unless it reaches a fault", () => {
+  const run = recorded([...steady(0, 500, REFUSED), ...steady(500, 3000)], []);
+  expect(measurePerformance(run)).toMatchObject({
     span: { fromMs: 502 },
-    write: { availability: 1, fail: 50 },
+    write: { availability: 1, longestOutageMs: 2, fail: 50 },
   });
-  expect(writesOf(upAt(500, 3000), partition(400, 450)).unavailableMs).toBeGreaterThan(490);
-  expect(writesOf(upAt(1500, 3000)).availability).toBeCloseTo(0.5, 2);
-  expect(writesOf(upAt(2500, 10_000)).availability).toBeCloseTo(0.75, 2);
+  expect(measurePerformance({ ...run, faults: partition(400, 450) }).write?.longestOutageMs).toBe(502);
 });
 
 test("quantiles are by nearest rank, sorted as numbers", () => {

@@ -37,6 +37,7 @@ test("a run with reads, writes and an effective fault is not vacuous", () => {
           id: "f1",
           f: "partition",
           began: true,
+          index: 2,
           ended: true,
           effective: true,
           evidence: "41 bytes were held",
@@ -183,7 +184,7 @@ test("a kind of fault may be allowed to stay idle, but not if the nodes went aro
   const judge = (end: Json): string => {
     const pause = [fault(2, "begin", null, "f2", "pause"), fault(6, "end", effect, "f2", "pause")];
     const faults = [pause[0]!, fault(3, "begin"), pause[1]!, fault(7, "end", end)];
-    const options = { plannedFaults: ["f1", "f2"], allowIdleKinds: true };
+    const options = { plannedFaults: ["f1", "f2"], optional: ["partition"] };
     return checkVacuity(history([w(0, 1, 1), r(4, 5, 1)], faults), options).status;
   };
   expect([judge({ effective: false }), judge({ effective: false, bypassed: true })]).toEqual(["valid", "unknown"]);

@@ -15,9 +15,9 @@ const HUNTS = PLANTED_BUGS.map((bug) => ({ name: bug.name, hunt: createBugHunt(b
 /** The first seeds that detect a bug, unless it is seed 1, to save half a minute of searching. Soak runs search. */
 const FIRST_SEEDS: { readonly [bug: string]: number } = {
   "abd-ack-before-fsync": 518,
-  "abd-late-reply-counted": 13,
+  "abd-late-reply-counted": 16,
   "abd-no-query": 35,
-  "abd-no-tie-break": 12,
+  "abd-no-tie-break": 17,
   "abd-no-write-back": 13,
   "gossip-ack-before-fsync": 37,
   "leader-ack-before-fsync": 6,
@@ -36,7 +36,8 @@ const FIRST_SEEDS: { readonly [bug: string]: number } = {
   "quorum-ack-before-quorum": 6,
   "quorum-cas-stale-read": 40,
   "quorum-dot-reused": 40,
-  "quorum-hint-deleted-before-ack": 4,
+  "quorum-hint-deleted-before-ack": 12,
+  "quorum-hint-overwrites": 2,
   "quorum-read-ignores-replies": 2,
   "quorum-read-repair-overwrites": 62,
   "quorum-tombstone-collected-early": 14,
@@ -60,7 +61,7 @@ const FIRST_SEEDS: { readonly [bug: string]: number } = {
   "raft-vote-not-durable": 45,
   "sequencer-ack-before-quorum": 4,
   "sequencer-read-without-waiting": 6,
-  "sequencer-retry-ordered-twice": 29,
+  "sequencer-retry-ordered-twice": 43,
 };
 
 describe.each(HUNTS)("$name", ({ name, hunt }) => {

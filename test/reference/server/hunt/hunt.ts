@@ -3,6 +3,7 @@
 import { Command } from "commander";
 import {
   checkConvergence,
+  checkDurability,
   checkLinearizable,
   checkStaleness,
   checkWeakRegister,
@@ -32,7 +33,11 @@ const PROPERTY_CHECKS: {
   regular: (history) => checkWeakRegister(history, "regular"),
   fresh: checkStaleness,
   // The simulation has already waited long enough.
-  converges: (history, replicas) => checkConvergence(history, { timeoutMs: 0, replicas }),
+  converges: (history, replicas) => {
+    const agreement = checkConvergence(history, { replicas });
+    const durability = checkDurability(agreement);
+    return durability.status === "invalid" ? durability : agreement;
+  },
 };
 
 /** Lost writes are visible only if nothing overwrites them, stale reads only if operations share keys. */

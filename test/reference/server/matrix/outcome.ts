@@ -3,6 +3,8 @@
 import type { SessionGuarantee } from "../../../../checker/consistency/session-details.js";
 import { endOf, copyOperation } from "../../../../checker/history/operation.js";
 import {
+  checkConvergence,
+  checkDurability,
   checkSession,
   type ConvergenceDetails,
   type History,
@@ -47,7 +49,8 @@ export function evaluateProperties(history: History, verdict: RunVerdict): Prope
     linearizable: findVerdict(verdict, "linearizable") ?? NOT_CHECKED,
     session: checkSessions(history),
     converges: toAgreement(convergence),
-    survives: toSurvival(convergence),
+    // By the strict rule, also for modes in which an older write may win.
+    survives: convergence === undefined ? NOT_CHECKED : toSurvival(checkConvergence(history)),
   };
 }
 
@@ -101,7 +104,7 @@ function toAgreement(verdict: Verdict<unknown> | undefined): PropertyFinding {
 function toSurvival(verdict: Verdict<unknown> | undefined): PropertyFinding {
   const details = convergenceDetails(verdict);
   if (verdict === undefined || details === null) return NOT_CHECKED;
-  if (details.lost.length > 0) return { status: "invalid", because: verdict.because };
+  if (details.lost.length > 0) return checkDurability(verdict);
   return { status: verdict.status === "unknown" ? "unknown" : "valid", because: verdict.because };
 }
 

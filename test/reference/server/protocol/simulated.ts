@@ -79,8 +79,10 @@ export const progresses: Property = ({ events, clients }) => {
 /** Whether the replicas of every key agree and no acknowledged write is lost. */
 export const converges =
   (replicas?: number): Property =>
-  ({ events }) =>
-    checkConvergence(pairEvents(events), { timeoutMs: 0, replicas }).status === "valid";
+  ({ events }) => {
+    const { status, details } = checkConvergence(pairEvents(events), { replicas });
+    return status === "valid" && details.lost.length === 0;
+  };
 
 /** Whether every read returns a value that was not already replaced when it began. */
 export const fresh: Property = ({ events }) => checkStaleness(pairEvents(events)).status === "valid";

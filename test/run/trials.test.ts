@@ -1,0 +1,141 @@
+/** The loop of trials, in virtual time. */
+
+import { expect, test } from "vitest";
+import { isObject } from "../../checker/base/json.js";
+import { type HistoryEvent, isOpEvent } from "../../checker/history/event.js";
+import { pairEvents } from "../../checker/history/pair.js";
+import { judgeHistory } from "../../checker/judge.js";
+import { readRunRecord } from "../../checker/run/run-record.js";
+import { runTest } from "../../src/config/run-test.js";
+import { createJudgeOptions } from "../../src/run/judge-options.js";
+import { planReference } from "../config/plan-test.js";
+import { simulateEvents } from "../reference/simulate.js";
+
+const SMALL = { simulate: true, nodes: 3, rate: 60, concurrency: 6 };
+
+/** `isBroken`: whether a node refuses an operation, given the events of the nemesis so far. */
+async function runStore(
+  isBroken: (node: string, f: string, events: readonly HistoryEvent[]) => boolean,
+  { seed = 1, ...options }: { readonly seed?: number; readonly [name: string]: unknown } = {},
+) {
+  const planned = planReference({ ...SMALL, mode: "abd", trials: "n2 down, n3 isolated", ...options }, seed);
+  const events = await simulateEvents(planned, {
+    wrap(clients, history) {
+      const seen: HistoryEvent[] = [];
+      history.listen((event) => isOpEvent(event) || seen.push(event));
+      const open: typeof clients.open = (node, mapping) => {
+        const client = (clients.openDirect ?? clients.open)(node, mapping);
+        return {
+          nodeFor: () => node,
+          close: () => client.close(),
+          async invoke(op) {
+            if (!isBroken(node, op.f, seen)) return client.invoke(op);
+            // The refusal takes as long as a read.
+            await client.invoke({ ...op, f: "read", key: "other", value: null });
+            return { type: "fail", value: op.value, node, error: "unreachable: broken" };
+          },
+        };
+      };
+      return { ...clients, serving: "each", open, openDirect: open };
+    },
+  });
+  const { status, because } = judgeHistory(
+    pairEvents(events),
+    createJudgeOptions(planned.test, { allowVacuous: false }),
+  );
+  return `${status}: ${because}`;
+}
+
+const hasEnded = (kind: string, events: readonly HistoryEvent[]): boolean =>
+  events.some((event) => !isOpEvent(event) && event.f === kind && event.phase === "end");
+
+test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
+  [
+    "is correct",
+    () => false,
+    /^valid: .*Trials: .*n2 down.* Read back: the last of \d+ acknowledged writes to each of \d+ keys/,
+  ],
+  [
+    "hangs after a partition",
+    (_, __, events) => hasEnded("partition", events),
+    /^invalid: The database did not recover: 3\d s after the trial "n3 isolated", no write succeeds/,
+  ],
+  [
+    "has a node that serves nothing after its restart",
+    (node, _, events) => node === "n2" && hasEnded("kill", events),
+    /^invalid: .*"n2 down", n2 serves no operation \("unreachable: broken"\)\. It did before/,
+  ],
+  [
+    "has a node that is read-only after its restart",
+    (node, f, events) => node === "n2" && f === "write" && hasEnded("kill", events),
+    /^invalid: .*"n2 down", n2 serves no write/,
+  ],
+  [
+    "has a node that no longer reads",
+    (node, f, events) => node === "n1" && f === "read" && hasEnded("kill", events),
+    /^invalid: .*"n2 down", n1 fails to read back/,
+  ],
+  ["has a node that never accepts writes", (node, f) => node === "n2" && f === "write", /^valid/],
+  ["has a node that never serves", (node) => node === "n2", /^unknown: .*n2 served no operation.*clientNodes/],
+  [
+    "accepts writes on one node, which changes with every fault",
+    (node, f, events) => f === "write" && node !== `n${1 + (events.filter(({ f }) => f === "reverted").length % 3)}`,
+    /^valid/,
+  ],
+])("a store that %s gets its verdict with every seed", async (_, isBroken, verdict) => {
+  for (let seed = 1; seed <= 3; seed++) expect(await runStore(isBroken, { seed })).toMatch(verdict);
+});
+
+test("a store that recovers slowly passes, unless the user allows less time", async () => {
+  // Each operation that the restarted node refuses takes virtual time.
+  const slow = () => {
+    let refused = 0;
+    return (node: string, _: string, events: readonly HistoryEvent[]) =>
+      node === "n2" && hasEnded("kill", events) && refused++ < 600;
+  };
+  expect(await runStore(slow())).toMatch(/^valid/);
+  expect(await runStore(slow(), { recoveryTimeout: "2s" })).toMatch(/^invalid: .* 2 s after .*--recovery-timeout/);
+});
+
+test("a trial that names the leader hits the node that leads at that time", async () => {
+  const hit = new Set<unknown>();
+  for (let seed = 1; seed <= 3; seed++) {
+    const options = { ...SMALL, mode: "raft", trials: "leader down, one follower down" };
+    const { history, verdict } = await runTest(planReference(options, seed), { out: null });
+    expect(verdict.status).toBe("valid");
+    for (const { name, from } of readRunRecord(history)!.trials) {
+      const begin = history.faults.find(({ index }) => index > from)!;
+      const leader = history.operations.findLast(
+        (op) => op.type === "ok" && op.f !== "read" && op.completed! < begin.index,
+      )!.node;
+      const nodes = isObject(begin.value) ? begin.value["nodes"] : null;
+      expect(JSON.stringify(nodes) === JSON.stringify([leader]), name).toBe(name === "leader down");
+      if (name === "leader down") hit.add(leader);
+    }
+  }
+  expect(hit.size).toBeGreaterThan(1);
+});
+
+test("every key of a trial is read back before the next one, and all keys after a restart of all nodes", async () => {
+  const { history } = await runTest(planReference({ ...SMALL, trials: "isolated, all nodes killed" }, 2), {
+    out: null,
+  });
+  const trials = readRunRecord(history)!.trials.slice(0, -1);
+  expect(trials.map(({ name }) => name)).toContain("all nodes killed");
+  const listKeys = (from: number, to: number) =>
+    new Set(
+      history.operations.filter((op) => from < op.invoked && op.invoked < to && op.f !== "dump").map(({ key }) => key),
+    );
+  for (const [i, { name, stopped, to }] of trials.entries()) {
+    const from = name === "all nodes killed" ? 0 : (trials[i - 2]?.to ?? 0);
+    const used = trials
+      .slice(0, i + 1)
+      .flatMap((one) => (one.from >= from ? [...listKeys(one.from, one.stopped)] : []));
+    expect(listKeys(stopped, to), name).toEqual(new Set(used));
+  }
+});
+
+test("the reference store passes the whole plan", async () => {
+  const { verdict } = await runTest(planReference({ ...SMALL, mode: "raft", trials: "all" }), { out: null });
+  expect(`${verdict.status}: ${verdict.because}`).toMatch(/^valid: .*restart after many writes.*each of 2,\d{3} keys/);
+});
