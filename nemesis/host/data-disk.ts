@@ -68,6 +68,9 @@ export async function openDataDisk(path: string): Promise<DataDisk> {
       const before = describeFiles(path);
       await runSystemTool("perl", ["-e", SHUT_DOWN, path]);
       await runSystemTool("umount", [path]);
+      // Removing a mount point unmounts it in the namespaces of the other nodes too.
+      rmdirSync(path);
+      mkdirSync(path);
       await runSystemTool("mount", [device, path]);
       const after = new Set(describeFiles(path));
       const changed = before.filter((line) => !after.has(line));

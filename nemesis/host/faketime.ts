@@ -38,7 +38,9 @@ export function createFakeClock(file: string, pid: () => number | null): FakeClo
   if (library === null) throw new Error("libfaketime is not installed");
   mkdirSync(dirname(file), { recursive: true });
   const write = (text: string): void => {
-    writeFileSync(`${file}.new`, `${text}\n`);
+    // The program may have put a link there.
+    rmSync(`${file}.new`, { force: true });
+    writeFileSync(`${file}.new`, `${text}\n`, { flag: "wx" });
     renameSync(`${file}.new`, file);
   };
   write(TRUE_TIME);

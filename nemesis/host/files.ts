@@ -9,6 +9,7 @@ import {
   existsSync,
   fstatSync,
   ftruncateSync,
+  lchownSync,
   lstatSync,
   mkdirSync,
   openSync,
@@ -208,4 +209,14 @@ export function wipeFolder(folder: string): number {
   const bytes = listOwnFiles(folder).reduce((sum, file) => sum + statSync(file).size, 0);
   for (const name of readdirSync(folder)) rmSync(join(folder, name), { recursive: true, force: true });
   return bytes;
+}
+
+/** Gives the folder, its folders and its own files to a user and the group with the same number. */
+export function changeOwner(folder: string, id: number): void {
+  if (!isOwnFolder(folder)) return;
+  lchownSync(folder, id, id);
+  for (const path of readdirSync(folder).map((name) => join(folder, name))) {
+    if (isOwnFolder(path)) changeOwner(path, id);
+    else if (lstatSync(path).nlink === 1) lchownSync(path, id, id);
+  }
 }

@@ -20,4 +20,8 @@ export function canMount(): boolean {
   return ((BigInt(`0x${capabilities}`) >> CAP_SYS_ADMIN) & 1n) === 1n;
 }
 
+/** Options of unshare with which an ordinary user may create the other namespaces, and keeps the user number. */
+export const listUserOptions = (): readonly string[] =>
+  canMount() || process.getuid?.() === 0 ? [] : ["--user", "--map-current-user", "--keep-caps"];
+
 const readIfPresent = (path: string): string => (existsSync(path) ? readFileSync(path, "utf8") : "");

@@ -15,8 +15,9 @@ import { once } from "node:events";
 import type { Duplex } from "node:stream";
 import { text as readAll } from "node:stream/consumers";
 import { errorMessage } from "../../checker/base/text.js";
+import { enterBoundary, type FileBoundary, locateEnv } from "./file-boundary.js";
 import { NODE_MARKER, NodeProcesses } from "./node-processes.js";
-import { canMount } from "./privileges.js";
+import { listUserOptions } from "./privileges.js";
 import { readProcessId } from "./processes.js";
 import { findExecutable } from "./run-program.js";
 
@@ -31,7 +32,9 @@ export interface ProgramOptions {
   readonly words: readonly string[];
   /** Words before those that create the sandbox, for example to enter a network namespace. Default: none. */
   readonly prefix?: readonly string[];
-  /** Added to the environment of this process. */
+  /** Words that run the program as another user, inside of everything else. Default: none. */
+  readonly asUser?: readonly string[];
+  /** Added to the environment of this process, unless the boundary has layers. Only the program gets them. */
   readonly env?: { readonly [name: string]: string };
   readonly cwd?: string;
   /** Standard input is a pipe. A number is a file descriptor. */
@@ -39,6 +42,8 @@ export interface ProgramOptions {
   readonly stderr: "pipe" | number;
   /** Default: none; the processes are then recognised by their descent. */
   readonly sandbox?: Sandbox;
+  /** Default: the program has the files of this process. */
+  readonly boundary?: FileBoundary;
 }
 
 export interface StartedProgram {
@@ -75,31 +80,42 @@ export function addHosts(lines: string): string {
   );
 }
 
-/** Options of unshare with which an ordinary user may create the other namespaces, and keeps the user number. */
-export const listUserOptions = (): readonly string[] =>
-  canMount() || process.getuid?.() === 0 ? [] : ["--user", "--map-current-user", "--keep-caps"];
-
-/** Variables that the shell would drop, or that would change the programs around the sandbox. */
-const ONLY_FOR_PROGRAM = /^(?:LD_|PATH$|\d)|\W/;
-
 /** The words that run a command in a sandbox. Its descriptor 3 must be open as long as the sandbox is needed. */
 function enterSandbox({ hostName, hosts = "" }: Sandbox): readonly string[] {
   const namespaces = ["--pid", "--mount", "--propagation=slave", "--ipc", "--uts"];
-  // An ordinary user has capabilities only to set up the namespaces.
-  const dropCapabilities = process.getuid?.() === 0 ? [] : ["setpriv", "--inh-caps=-all"];
   const shell = ["sh", "-ec", OUTSIDE, "kvtest-sandbox", INSIDE, hostName, hosts];
-  return ["unshare", ...listUserOptions(), ...namespaces, ...shell, ...dropCapabilities];
+  return ["unshare", ...listUserOptions(), ...namespaces, ...shell];
+}
+
+/** The command that runs the program inside of everything that it needs, and its environment. */
+export function wrapProgram(options: Omit<ProgramOptions, "stdout" | "stderr">) {
+  const { words, prefix = [], asUser = [], sandbox, boundary } = options;
+  const inherited = boundary?.layers === undefined ? { ...process.env, ...(boundary && { TMPDIR: undefined }) } : {};
+  const env: NodeJS.ProcessEnv = { ...inherited, ...options.env };
+  // An ordinary user has capabilities only to set up the namespaces. A boundary drops them itself.
+  const dropCapabilities = sandbox === undefined || process.getuid?.() === 0 ? [] : ["setpriv", "--inh-caps=-all"];
+  const files = boundary === undefined ? dropCapabilities : enterBoundary(boundary);
+  const wrappers = [...prefix, ...(sandbox ? enterSandbox(sandbox) : []), ...files, ...asUser];
+  if (wrappers.length === 0) return { words, env };
+  // Under other names the variables do not affect the wrappers, and are on no command line, which every user can read.
+  const renamed = Object.entries(env)
+    .filter(([, value]) => value !== undefined)
+    .map((pair, i) => [`KVTEST_${i}`, pair.join("=")] as const);
+  const restore = [...locateEnv(boundary), "-S", ["-i --", ...renamed.map(([name]) => `\${${name}}`)].join(" ")];
+  // `env` would take such a program for a variable.
+  const program = words[0]?.includes("=") === true ? ["nice", "-n0", ...words] : words;
+  return {
+    words: [...wrappers, ...restore, ...program],
+    env: { PATH: process.env["PATH"], ...Object.fromEntries(renamed) },
+  };
 }
 
 export function startProgram(options: ProgramOptions): StartedProgram {
-  const { words, prefix = [], env = {}, cwd, stdout, stderr, sandbox } = options;
+  const { cwd, stdout, stderr, sandbox } = options;
   const marker = randomUUID();
-  const late = Object.keys(env).filter((name) => sandbox !== undefined && ONLY_FOR_PROGRAM.test(name));
-  const assignments = late.length === 0 ? [] : ["env", ...late.map((name) => `${name}=${env[name]}`)];
-  const early = Object.entries(env).filter(([name]) => !late.includes(name));
-  const [command = "", ...args] = [...prefix, ...(sandbox ? enterSandbox(sandbox) : []), ...assignments, ...words];
-  const child = spawn(command, args, {
-    env: { ...process.env, ...Object.fromEntries(early), [NODE_MARKER]: marker },
+  const { words, env } = wrapProgram({ ...options, env: { ...options.env, [NODE_MARKER]: marker } });
+  const child = spawn(words[0] ?? "", words.slice(1), {
+    env,
     cwd,
     stdio: ["pipe", stdout, stderr, sandbox === undefined ? "ignore" : "pipe"],
     detached: true,
@@ -132,18 +148,21 @@ export function startProgram(options: ProgramOptions): StartedProgram {
 /** The programs that a sandbox needs, from coreutils and util-linux. */
 const SANDBOX_PROGRAMS = ["unshare", "setpriv", "mount", "timeout"];
 
-/** Why programs cannot be started in a sandbox; null: they can. */
-export async function explainNoSandbox(): Promise<string | null> {
+/** Why programs cannot be started in a sandbox, or in what `describe` returns; null: they can. */
+export async function explainNoSandbox(
+  describe = (): Pick<ProgramOptions, "sandbox" | "boundary"> => ({ sandbox: { hostName: "n1" } }),
+): Promise<string | null> {
   if (process.platform !== "linux") return "namespaces require Linux";
   const missing = SANDBOX_PROGRAMS.find((program) => findExecutable(program) === null);
   if (missing !== undefined) return `${missing} is not installed`;
-  const probe = startProgram({ words: ["true"], stdout: "pipe", stderr: "pipe", sandbox: { hostName: "n1" } });
+  let probe: StartedProgram | undefined;
   try {
+    probe = startProgram({ words: ["true"], stdout: "pipe", stderr: "pipe", ...describe() });
     const [printed, { code }] = await Promise.all([readAll(probe.child.stderr!), probe.exited, probe.members]);
-    return code === 0 ? null : printed.trim().split("\n")[0]!;
+    return code === 0 ? null : (/^kvtest: (.*)/m.exec(printed)?.[1] ?? printed.trim().split("\n")[0]!);
   } catch (error) {
     return errorMessage(error);
   } finally {
-    probe.release();
+    probe?.release();
   }
 }

@@ -7,6 +7,7 @@ import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync } from "node:
 import { dirname, resolve } from "node:path";
 import { type DataDisk, explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { removeFaketimeFiles } from "../../nemesis/host/faketime.js";
+import { locateInRoot } from "../../nemesis/host/file-boundary.js";
 import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
 import { canMount } from "../../nemesis/host/privileges.js";
 import type { SlowDisk } from "../../nemesis/host/slow-disk.js";
@@ -23,7 +24,6 @@ import {
 import { createDraw } from "../../nemesis/schedule/draw.js";
 import type { Address } from "../core/endpoint.js";
 import { HostError } from "../core/usage-error.js";
-import { locateInRoot } from "./container/container-root.js";
 import type { HardwareAccess, LaunchCommand, NodeSpec } from "./launch.js";
 import type { HardwareFaults, NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
 
@@ -58,7 +58,7 @@ export async function openExternalHardware(options: ExternalHardwareOptions): Pr
       ...combineDisks(slow, disk?.faults ?? {}),
       ...createFileFaults(options, dataDisk, () => formedMs),
     },
-    wrapLaunch: (launch) => wrapLaunch(launch, [clock?.env ?? {}, disk?.env ?? {}]),
+    wrapLaunch: (launch) => addLibraries(launch, [clock?.env ?? {}, disk?.env ?? {}], hardwarePath(options, "")),
     processEnded: (pid) => {
       clock?.processEnded(pid);
       disk?.processEnded(pid);
@@ -91,7 +91,7 @@ interface HardwarePart extends Pick<NodeHardware, "faults" | "processEnded"> {
 }
 
 const hardwarePath = ({ dir, spec }: ExternalHardwareOptions, what: string): string =>
-  resolve(dir, "hardware", `${spec.name}-${what}`);
+  resolve(realpathSync(dir), "hardware", "nodes", spec.name, what);
 
 function createClock(options: ExternalHardwareOptions, address: Address): HardwarePart {
   const { env, setClock } = createFakeClock(hardwarePath(options, "clock"), options.pid);
@@ -185,16 +185,11 @@ const PROBE_TIMEOUT_MS = 2_000;
 const read = (probe: NonNullable<HardwareAccess["readClock"]>, address: Address): Promise<number> =>
   probe(address, PROBE_TIMEOUT_MS);
 
-/**
- * Starts the program through `env`, so that the libraries are loaded into the program only, and not into the command that
- * enters the network namespace before it. Libraries in an existing LD_PRELOAD are kept.
- */
-function wrapLaunch(launch: LaunchCommand, parts: readonly HardwarePart["env"][]): LaunchCommand {
+/** Libraries in an existing LD_PRELOAD are kept. `folder` has the files that control them. */
+function addLibraries(launch: LaunchCommand, parts: readonly HardwarePart["env"][], folder: string): LaunchCommand {
+  const added = Object.fromEntries(parts.flatMap((part) => Object.entries(part)));
+  if (Object.keys(added).length === 0) return launch;
   const inherited = launch.env?.["LD_PRELOAD"] ?? process.env["LD_PRELOAD"];
-  const libraries = [...parts.map(({ LD_PRELOAD = "" }) => LD_PRELOAD), inherited ?? ""].filter(Boolean).join(":");
-  if (parts.every((env) => Object.keys(env).length === 0)) return launch;
-  const env = [...parts.flatMap((part) => Object.entries(part)), ["LD_PRELOAD", libraries] as const];
-  // `env` uses the last assignment of a name.
-  const assignments = env.map(([name, value]) => `${name}=${value}`);
-  return { ...launch, command: "env", args: [...assignments, launch.command, ...(launch.args ?? [])] };
+  const libraries = [...parts.map(({ LD_PRELOAD }) => LD_PRELOAD), inherited].filter(Boolean).join(":");
+  return { ...launch, env: { ...launch.env, ...added, LD_PRELOAD: libraries }, writable: [folder] };
 }

@@ -1,10 +1,14 @@
 /** Finds the programs of external databases on this machine, and their versions. */
 
 import { execFile } from "node:child_process";
-import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { promisify } from "node:util";
+import { canChangeUser } from "../../nemesis/host/privileges.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
+import { type ProgramOptions, wrapProgram } from "../../nemesis/host/sandbox.js";
 
 /** A program that must be installed. */
 export interface RequiredProgram {
@@ -36,18 +40,23 @@ export function listProgramFolders(locate: (path: string) => string | null = (pa
   return [...versions.map((version) => join(POSTGRESQL, version, "bin")), ...FOLDERS];
 }
 
+type FindProgram = (command: string) => string | null;
+let findElsewhere: FindProgram | null = null;
+
+/** Until the next call, `findProgram` looks there, for example in an image. Null: on this machine. */
+export const findProgramsWith = (find: FindProgram | null): void => void (findElsewhere = find);
+
 /** The path of the program; null if it is not installed. */
-export const findProgram = (command: string): string | null =>
-  findExecutable(command) ??
-  listProgramFolders()
-    .map((folder) => join(folder, command))
-    .find(existsSync) ??
-  null;
+export function findProgram(command: string): string | null {
+  if (findElsewhere !== null) return findElsewhere(command);
+  const others = listProgramFolders().map((folder) => join(folder, command));
+  return findExecutable(command) ?? others.find(existsSync) ?? null;
+}
 
 export const findMissingPrograms = (programs: readonly RequiredProgram[] = []): readonly RequiredProgram[] =>
   programs.filter(({ command, notLinkTo }) => {
     const path = findProgram(command);
-    return path === null || basename(realpathSync(path)) === notLinkTo;
+    return path === null || (findElsewhere === null && basename(realpathSync(path)) === notLinkTo);
   });
 
 /** The npm packages that this installation of kvtest cannot load. */
@@ -64,11 +73,22 @@ export function findMissingPackages(names: readonly string[] = []): readonly str
 }
 
 /** The first number with a dot that the command prints, such as 3.4.23; null if it fails or prints none. */
-export function readVersion([command = "", ...args]: readonly string[]): Promise<string | null> {
-  return new Promise((resolve) => {
-    execFile(findProgram(command) ?? command, args, { timeout: VERSION_TIMEOUT_MS }, (error, stdout, stderr) => {
-      const version = /\d+(?:\.\d+)+/.exec(`${stdout}\n${stderr}`)?.[0];
-      resolve(error === null ? (version ?? null) : null);
-    });
-  });
+export async function readVersion(
+  [command = "", ...args]: readonly string[],
+  image?: { readonly root: string; readonly env: ProgramOptions["env"] },
+): Promise<string | null> {
+  const folder = image && mkdtempSync(join(tmpdir(), "kvtest-"));
+  const boundary = image && { folder: folder!, layers: [image.root], mounts: [], cwd: "/", user: chooseImageUser() };
+  try {
+    const { words, env } = wrapProgram({ words: [findProgram(command) ?? command, ...args], env: image?.env, boundary });
+    const { stdout, stderr } = await promisify(execFile)(words[0]!, words.slice(1), { env, timeout: VERSION_TIMEOUT_MS });
+    return /\d+(?:\.\d+)+/.exec(`${stdout}\n${stderr}`)?.[0] ?? null;
+  } catch {
+    return null;
+  } finally {
+    if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
+  }
 }
+
+/** Images are untrusted, and some of their programs refuse to run as root. */
+export const chooseImageUser = (): "changed" | "mapped" => (canChangeUser() ? "changed" : "mapped");

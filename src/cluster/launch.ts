@@ -1,5 +1,6 @@
 /** How the nodes of a cluster are started, and when they are ready. */
 
+import type { FileBoundary } from "../../nemesis/host/file-boundary.js";
 import type { Address } from "../core/endpoint.js";
 import type { RequiredProgram } from "./installed-program.js";
 import type { LaunchTemplate, NodeDefinition } from "./node-definition.js";
@@ -33,6 +34,10 @@ export interface LaunchCommand {
   readonly env?: { readonly [name: string]: string };
   /** Default: the directory of the suite file. */
   readonly cwd?: string;
+  /** The file system of an image or a container. With a `cwd` inside, the node does not see the project. Set by kvtest. */
+  readonly root?: Required<Pick<FileBoundary, "layers" | "mounts" | "user">> & { readonly cwd?: string };
+  /** Folders through which kvtest controls the node. Set by kvtest. */
+  readonly writable?: readonly string[];
 }
 
 /** A node is ready when it accepts a TCP connection, answers a GET with a status below 400, or the function returns true. */
@@ -89,6 +94,8 @@ export interface ClusterDefinition {
   readonly mayExit?: { readonly codes?: readonly number[]; readonly log?: string };
   /** Restart a node that exits, as a supervisor would. Without `mayExit`, every exit is then allowed. Default: false. */
   readonly restart?: boolean;
+  /** Files and folders with earlier data, relative to the working directory of a node. It starts without them. */
+  readonly hide?: readonly string[];
   /** Take the programs from this directory, before PATH. Set by `--db-bin`. */
   readonly bin?: string;
   /** Programs that `start` runs, which must be installed or in the image. Checked before anything starts. */

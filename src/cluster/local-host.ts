@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "../../checker/base/text.js";
 import type { NodeProcesses } from "../../nemesis/host/node-processes.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
+import { canChangeUser } from "../../nemesis/host/privileges.js";
 import type { ProcessTarget } from "../../nemesis/host/process-group.js";
 import { type ProgramOptions, type StartedProgram, startProgram } from "../../nemesis/host/sandbox.js";
 import { listensAt, listSockets, readSocketTable } from "../../nemesis/host/sockets.js";
@@ -48,7 +49,9 @@ export interface ReplicaCommand {
 /** Where a node runs on its host. */
 export type NodePlacement = Pick<ProgramOptions, "prefix" | "sandbox">;
 
-export interface NodeLaunch extends LaunchCommand, NodePlacement {
+export interface NodeLaunch extends LaunchCommand, NodePlacement, Pick<ProgramOptions, "boundary"> {
+  /** The data directory, if it is not the whole folder of the node. */
+  readonly dataDir?: string;
   /** Contents of files that must exist, by absolute path. Existing files are kept. Default: none. */
   readonly files?: { readonly [path: string]: string };
   /** Whether the program must not have root's rights to files. Default: false. */
@@ -162,10 +165,10 @@ export function createNodeRunner(name: string, { dataDir, logFile, guardian, jou
         mkdirSync(dirname(path), { recursive: true });
         writeFileSync(path, text, { mode: withoutRoot ? 0o600 : 0o666 });
       }
-      const asUser = withoutRoot ? prepareWithoutRoot(dataDir, resolve(cwd)) : [];
+      const user = withoutRoot ? changeUser(where.dataDir ?? dataDir, resolve(cwd), where) : {};
       const log = openSync(logFile, "a");
-      const words = [...asUser, command, ...args];
-      const program = startProgram({ ...where, words, cwd, stdout: hasReadyLine ? "pipe" : log, stderr: log });
+      const words = [command, ...args];
+      const program = startProgram({ ...where, ...user, words, cwd, stdout: hasReadyLine ? "pipe" : log, stderr: log });
       closeSync(log);
       const { pid: started = null, stdout } = program.child;
       pid = started;
@@ -194,6 +197,16 @@ export function createNodeRunner(name: string, { dataDir, logFile, guardian, jou
       return own?.some((socket) => listensAt(socket, at)) === false && isTaken();
     },
   };
+}
+
+/** What starts a program without root's rights to files. */
+function changeUser(dataDir: string, cwd: string, { env, boundary }: Partial<ProgramOptions>): Partial<ProgramOptions> {
+  const asUser = prepareWithoutRoot(dataDir, cwd);
+  if (asUser.length === 0) return {};
+  // The boundary does it for an image, and for root in a user namespace.
+  const user = boundary?.user ?? (canChangeUser() ? undefined : "mapped");
+  const own = { TMPDIR: "/tmp", HOME: dataDir, ...env };
+  return boundary === undefined || user === undefined ? { asUser, env: own } : { boundary: { ...boundary, user } };
 }
 
 /** Never resolves if the stream ends without a ready line. */

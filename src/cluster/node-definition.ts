@@ -10,7 +10,7 @@ import type { ClusterDefinition, LaunchCommand, NodeSpec, ReadyCheck } from "./l
  * {data}, those of another node such as {n1.host}, and {peers} (the other replicas) or {nodes} (all of them). An argument that
  * is {peers...} or {nodes...} becomes separate arguments. `\{` is a brace.
  */
-export interface LaunchTemplate extends Partial<LaunchCommand> {
+export interface LaunchTemplate extends Partial<Omit<LaunchCommand, "root" | "writable">> {
   /** Follow `args` at the first start only, such as --bootstrap. */
   readonly firstArgs?: readonly string[];
   /** Added to `env` at the first start only. */

@@ -5,6 +5,7 @@ import type { System } from "../../nemesis/index.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
 import type { ClusterDefinition, LaunchCommand, NodeSpec } from "./launch.js";
 import type { NodeDefinition } from "./node-definition.js";
+import type { NodeFiles } from "./node-files.js";
 import type { NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
 import type { NodeLaunch, ReadyLine } from "./local-host.js";
 
@@ -13,7 +14,9 @@ export type RunningNode = Address & { readonly name: string };
 
 export interface NodeProgram {
   /** `ready`: the latest ready line of the node; null at its first start. */
-  launch(spec: NodeSpec, ready: ReadyLine | null): LaunchCommand & Pick<NodeLaunch, "files" | "withoutRoot">;
+  launch(spec: NodeSpec, ready: ReadyLine | null): LaunchCommand & Pick<NodeLaunch, "files" | "withoutRoot" | "dataDir">;
+  /** Default: the nodes have the files of their host. */
+  readonly files?: NodeFiles;
   /** How to detect that a node is ready: it prints a ready line on stdout, or `isReady` is polled. */
   readonly readyBy: "ready line" | "polling";
   readonly readyTimeoutMs: number;

@@ -159,7 +159,8 @@ export class ClusterNode {
     const { program, spec, hardware, runner, onReady, logFile } = this.#options;
     this.#state = "starting";
     this.#logFrom = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
-    const launch = hardware.wrapLaunch(program.launch(spec, this.#ready));
+    const command = hardware.wrapLaunch(program.launch(spec, this.#ready));
+    const launch = program.files?.confine(this.name, command) ?? command;
     const hasReadyLine = program.readyBy === "ready line";
     this.#spawned = runner.start({ ...launch, ...this.#options.placement, hasReadyLine });
     const pid = await this.#spawned;

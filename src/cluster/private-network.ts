@@ -7,8 +7,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { errorMessage } from "../../checker/base/text.js";
+import { listUserOptions } from "../../nemesis/host/privileges.js";
 import { findExecutable, runSystemTool } from "../../nemesis/host/run-program.js";
-import { addHosts, explainNoSandbox, listUserOptions } from "../../nemesis/host/sandbox.js";
+import { addHosts, explainNoSandbox } from "../../nemesis/host/sandbox.js";
 import { ALLOW_TRANSLATION, NAMESPACE_PROGRAMS, privateHostOf } from "../../nemesis/network/namespaces.js";
 import { NODES_MAX } from "../core/test-spec.js";
 

@@ -1,28 +1,26 @@
 /** Starts a program without root's rights to files, although kvtest has them. */
 
-import { chmodSync, existsSync, lchownSync, readdirSync, realpathSync, statSync } from "node:fs";
-import { basename, delimiter, dirname, isAbsolute, join, relative } from "node:path";
+import { chmodSync, existsSync, realpathSync, statSync } from "node:fs";
+import { basename, delimiter, dirname, isAbsolute, relative } from "node:path";
+import { changeOwner } from "../../nemesis/host/files.js";
 import { AS_USER, canChangeUser, canMount, USER_ID } from "../../nemesis/host/privileges.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import { HostError } from "../core/usage-error.js";
 
 /**
  * Covers each folder that the user cannot enter, such as /root, with an empty one, and shows there only what the program needs.
- * Unmounts the disks of other nodes, whose power could otherwise not be cut. Arguments: the data directory, "cover FOLDER",
- * "show PATH" (relative to that folder), and after "--" the command.
+ * Arguments: "cover FOLDER", "show PATH" (relative to that folder), and after "--" the command.
  */
 const SHOW = `
 work=$PWD
-for other in "\${1%/*}"/*; do [ "$other" = "$1" ] || umount -l "$other" 2>/dev/null || true; done
-shift
 while [ "$1" != -- ]; do
   if [ "$1" = cover ]; then
     cd "$2"
     covered=$2
-    mount -t tmpfs -o mode=755 kvtest "$covered"
+    mount -n -t tmpfs -o mode=755 kvtest "$covered"
   else
     (umask 022; mkdir -p "$covered/$2")
-    mount --no-canonicalize --rbind "./$2" "$covered/$2"
+    mount -n --no-canonicalize --rbind "./$2" "$covered/$2"
   fi
   shift 2
 done
@@ -47,11 +45,10 @@ export function prepareWithoutRoot(dataDir: string, cwd: string): readonly strin
     throw new HostError(
       "a database must not run as root, and setpriv is missing: install util-linux, or do not use root",
     );
-  changeOwner(dataDir);
-  const asUser = [...AS_USER, "env", "-u", "TMPDIR", `HOME=${dataDir}`];
+  changeOwner(dataDir, USER_ID);
   if (!canMount()) {
     const closed = findClosedAncestor(realpathSync(dataDir));
-    if (closed === null) return asUser;
+    if (closed === null) return AS_USER;
     throw new HostError(
       `the database runs as user ${USER_ID} instead of root, and cannot enter ${closed}: ` +
         "keep its data elsewhere (--out, or TMPDIR on a remote host), or do not use root",
@@ -59,30 +56,7 @@ export function prepareWithoutRoot(dataDir: string, cwd: string): readonly strin
   }
   const steps = listSteps([...listProgramTrees(), cwd, dataDir]);
   // In an IPC namespace of its own no shared memory is left when the server is killed.
-  return [
-    "unshare",
-    "--ipc",
-    "--mount",
-    "--propagation=slave",
-    "sh",
-    "-ec",
-    SHOW,
-    "sh",
-    dataDir,
-    ...steps,
-    "--",
-    ...asUser,
-  ];
-}
-
-/** Does not follow links, which the program may have made. */
-function changeOwner(folder: string): void {
-  lchownSync(folder, USER_ID, USER_ID);
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    const path = join(folder, entry.name);
-    if (entry.isDirectory()) changeOwner(path);
-    else lchownSync(path, USER_ID, USER_ID);
-  }
+  return ["unshare", "--ipc", "--mount", "--propagation=slave", "sh", "-ec", SHOW, "sh", ...steps, "--", ...AS_USER];
 }
 
 /** The folders on PATH, with the libraries next to a `bin`. */

@@ -2,19 +2,19 @@
 
 import { existsSync, readdirSync, statSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, dirname, join, resolve } from "node:path";
+import { delimiter, join, resolve } from "node:path";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import type { NodeSpec, LaunchCommand } from "../cluster/launch.js";
 import {
   type ContainerImage,
-  DATA_VARIABLE,
   exportImages,
+  findInImage,
+  listImageFolders,
   openImage,
-  writeScript,
 } from "../cluster/container/container-image.js";
 import { prepareContainers } from "../cluster/container/container.js";
 import type { DatabaseDefinition } from "./definition.js";
-import { ProgramError, findProgram } from "../cluster/installed-program.js";
+import { chooseImageUser, findProgram, findProgramsWith, ProgramError } from "../cluster/installed-program.js";
 import { hasContainers, resolveLaunchCommand } from "../cluster/node-definition.js";
 
 export interface ChosenPrograms {
@@ -38,10 +38,11 @@ export async function choosePrograms(
 ): Promise<ChosenPrograms> {
   const { bin, image: name, attach } = definition;
   process.env["PATH"] = PATH;
+  findProgramsWith(null);
   if (bin !== undefined) {
     if (statSync(bin, { throwIfNoEntry: false })?.isDirectory() !== true)
       throw new ProgramError(`${bin} is not a directory with programs`);
-    preferProgramsIn(resolve(bin));
+    process.env["PATH"] = `${resolve(bin)}${delimiter}${PATH}`;
     requireProgramsIn(bin, definition);
   }
   if (hasContainers(definition) && attach === undefined) {
@@ -57,10 +58,6 @@ export async function choosePrograms(
 /** The environment in which another process of kvtest makes the same choices, without a container engine. */
 export const exportChoices = (): { readonly [name: string]: string } => ({ PATH, ...exportImages() });
 
-function preferProgramsIn(dir: string): void {
-  process.env["PATH"] = `${dir}${delimiter}${PATH}`;
-}
-
 /** Otherwise the version on PATH would be tested in place of the one that the user means. */
 function requireProgramsIn(dir: string, { name, programs = [] }: DatabaseDefinition): void {
   const commands = programs.map(({ command }) => command).filter((command) => !command.includes("/"));
@@ -75,31 +72,24 @@ function requireProgramsIn(dir: string, { name, programs = [] }: DatabaseDefinit
 }
 
 function startFromImage(definition: DatabaseDefinition, image: ContainerImage): DatabaseDefinition {
-  const { name, start, programs, version } = definition;
+  const { name, start, programs } = definition;
   const commands =
     programs?.map(({ command }) => command) ?? (typeof start === "object" ? [start.command ?? []].flat() : []);
   if (commands.length === 0)
     throw new ProgramError(`${image.name}: the definition of ${name} does not list its programs (expected programs)`);
-  // Scripts look up the listed programs on PATH. A start command may be a shell, which kvtest needs too.
-  const folder = programs === undefined ? "start" : "bin";
-  const scripts = new Map(commands.map((command) => [command, writeScript(image, folder, command)]));
-  const missing = commands.filter((command) => scripts.get(command) === null);
+  const missing = commands.filter((command) => findInImage(image, command) === null);
   if (missing.length > 0) throw new ProgramError(`${image.name} does not contain ${missing.join(", ")}`);
-  // Also without scripts in it: under root, nodes see only the folders around PATH.
-  preferProgramsIn(join(dirname(image.root), "bin"));
-  const [printVersion = "", ...args] = version ?? [];
-  const versionScript = version === undefined ? null : writeScript(image, "start", printVersion);
+  findProgramsWith((command) => findInImage(image, command));
   return {
     ...definition,
     // `start` below has their commands.
     nodes:
       definition.nodes &&
       Object.fromEntries(Object.entries(definition.nodes).map(([key, node]) => [key, { ...node, start: undefined }])),
-    version: versionScript === null ? undefined : [versionScript, ...args],
     start: (node) => {
       const launch = resolveLaunchCommand(definition, node);
-      const env = { LC_ALL: "C", ...image.env, [DATA_VARIABLE]: resolve(node.dataDir), ...launch.env };
-      return { ...launch, command: scripts.get(launch.command) ?? launch.command, env };
+      const env = { LC_ALL: "C", ...image.env, PATH: listImageFolders(image).join(":"), ...launch.env };
+      return { ...launch, env, root: { layers: [image.root], mounts: [], user: chooseImageUser() } };
     },
   };
 }

@@ -104,7 +104,7 @@ function configure(
       });
       if (missing.length > 0) throw refuse(missing);
       const { version: command } = found.definition;
-      const version = command === undefined ? null : await readVersion(command);
+      const version = command === undefined ? null : await readVersion(command, found.image ?? undefined);
       return { info: { version, ...(found.image && { imageId: found.image.id }) }, env: exportChoices() };
     },
     listFiles: () => listProgramFiles(written, cwd),
@@ -117,6 +117,7 @@ function configure(
             ...describePlacement(context),
             seed,
             keyPrefix: context.keyPrefix,
+            warn: context.observer.warning,
             database: definition,
             cwd,
           })

@@ -8,6 +8,7 @@ import { poll } from "../../nemesis/timeout.js";
 import { openExternalHardware } from "../cluster/external-hardware.js";
 import { findFreePorts } from "../cluster/free-ports.js";
 import type { NodeSpec, ReadyCheck } from "../cluster/launch.js";
+import type { NodeFiles } from "../cluster/node-files.js";
 import type { NodeProgram, RunningNode } from "../cluster/node-program.js";
 import { OWN_PREFIX } from "../core/client.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
@@ -33,6 +34,8 @@ interface ExternalProgramOptions {
   readonly cwd: string;
   /** The run directory. */
   readonly dir: string;
+  /** Absent on remote hosts. */
+  readonly files?: NodeFiles;
   readonly seed: number;
   readonly keyPrefix?: string;
   /** The kinds of faults in the schedule. */
@@ -46,6 +49,7 @@ export function createExternalProgram({
   nodes,
   cwd,
   dir,
+  files,
   seed,
   keyPrefix,
   faultKinds,
@@ -66,14 +70,16 @@ export function createExternalProgram({
   const addPorts = <T extends NamedAddress>(node: T): T => ({ ...node, ports: namedPorts.get(node.name) });
   return {
     launch: (spec, earlier) => {
-      const node = join({ ...addPorts(spec), peers: spec.peers.map(addPorts), isRestart: earlier !== null });
+      const dataDir = files?.createDataDir(spec.name) ?? spec.dataDir;
+      const node = join({ ...addPorts(spec), dataDir, peers: spec.peers.map(addPorts), isRestart: earlier !== null });
       const command = resolveLaunchCommand(database, node);
       const { env = {}, args = [] } = command;
       // The node may log them without their names.
       addSecrets(env);
       for (const [i, flag] of args.entries()) if (flag.startsWith("-")) addSecrets({ [flag]: args[i + 1] });
-      return { cwd, ...command, withoutRoot };
+      return { cwd, ...command, withoutRoot, dataDir };
     },
+    files,
     closed: database.closed,
     describeNode: (name) => ({ ...resolveNode(database, name), mayExit: database.mayExit }),
     expectsLoopback: database.network !== "namespaces",

@@ -262,6 +262,7 @@ const databaseDefinition = z
     files: z
       .array(z.string().regex(/^(?!\/|.*(?:^|\/)\.\.(?:\/|$))/, "expected a path inside of the working directory"))
       .exactOptional(),
+    hide: z.array(z.string().min(1)).exactOptional(),
     packages: z.array(z.string()).exactOptional(),
     version: z.array(z.string()).min(1).exactOptional(),
     run: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).exactOptional(),

@@ -3,6 +3,7 @@
 import type { Address } from "../core/endpoint.js";
 import type { DatabaseDefinition } from "./definition.js";
 import { listNodes as listByRole } from "../cluster/node-definition.js";
+import { NodeFiles } from "../cluster/node-files.js";
 import { NodeStartError } from "../cluster/node.js";
 import { createExternalProgram } from "./definition-program.js";
 import { createHostProgram } from "./host-program.js";
@@ -18,17 +19,22 @@ interface ExternalClusterOptions extends ClusterOptions {
   readonly seed: number;
   /** Damage prefers the parts of files that contain it. */
   readonly keyPrefix?: string;
+  /** Told if the nodes have no file boundary. */
+  readonly warn?: (text: string) => void;
 }
 
 /** Resolves when all nodes are ready. If one fails, stops all of them and throws. */
-export function startExternalCluster(given: ExternalClusterOptions): Promise<Cluster> {
+export async function startExternalCluster(given: ExternalClusterOptions): Promise<Cluster> {
   const options = { ...given, nodes: [...given.nodes, ...listByRole(given.database, "helper", "task")] };
-  const hosts = listHosts(options);
   let cluster: Cluster | null = null;
   const addresses = () =>
     cluster?.nodes.map(({ name }) => ({ name, ...(cluster?.directAddressOf(name) ?? UNKNOWN_ADDRESS) }));
-  const { database, cwd, dir, seed, keyPrefix, faults = [] } = options;
+  const { database, cwd, dir, seed, keyPrefix, faults = [], warn = () => undefined } = options;
+  const files =
+    options.hosts === undefined ? await NodeFiles.open({ dir, project: cwd, hide: database.hide }, warn) : undefined;
+  const hosts = listHosts(options);
   const program = createExternalProgram({
+    files,
     database,
     nodes: options.nodes,
     cwd,

@@ -9,6 +9,7 @@ import { poll } from "../../nemesis/timeout.js";
 import { describeProcessSupport } from "../cluster/fault-support.js";
 import { Guardian } from "../cluster/guardian.js";
 import type { LaunchCommand } from "../cluster/launch.js";
+import type { NodeFiles } from "../cluster/node-files.js";
 import type { HardwareFaults, NodeHardware } from "../cluster/node-hardware.js";
 import { describeStatus, readLogEnd } from "../cluster/node.js";
 import type { TestCluster } from "../core/test-cluster.js";
@@ -43,6 +44,7 @@ export interface MaelstromClusterOptions {
   readonly faultKinds: ReadonlySet<FaultKind>;
   /** The run directory. It gets the standard error of each node (`logs/`) and its data directory (`data/`). */
   readonly dir: string;
+  readonly files: NodeFiles;
   readonly journal: UndoJournal;
   /** A request that every node gets after its init. */
   readonly setup: readonly [request: Body, expected: ReplyShape] | null;
@@ -270,9 +272,9 @@ export class MaelstromCluster implements TestCluster {
   }
 
   #launchCommand(name: string): LaunchCommand {
-    const { file, args } = this.#options.program;
-    const launch = { command: file, args, env: { KVTEST_DATA: this.#dataDir(name) } };
-    return this.#hardware.get(name)?.wrapLaunch(launch) ?? launch;
+    const { program, files } = this.#options;
+    const launch = { command: program.file, args: program.args, env: { KVTEST_DATA: files.createDataDir(name) } };
+    return files.confine(name, this.#hardware.get(name)?.wrapLaunch(launch) ?? launch);
   }
 
   readonly #logFile = (name: string): string => join(this.#options.dir, "logs", `${name}.log`);

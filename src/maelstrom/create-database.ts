@@ -5,6 +5,7 @@ import { basename, delimiter, join, resolve } from "node:path";
 import { invalidValue, toKebabCase, formatDuration } from "../../checker/base/text.js";
 import { levelProblems } from "../../checker/isolation/levels.js";
 import { findPreloadConflict } from "../cluster/fault-support.js";
+import { NodeFiles } from "../cluster/node-files.js";
 import { NodeStartError } from "../cluster/node.js";
 import type { Database, ClusterClients } from "../core/database.js";
 import { nameNodes } from "../core/test-spec.js";
@@ -118,6 +119,7 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
             program,
             faultKinds: new Set(faults.map(({ f }) => f)),
             dir,
+            files: await NodeFiles.open({ dir, project: "." }, runObserver.warning),
             journal,
             setup: workload.setup?.({ ...settings, ...test }) ?? null,
             observer: observer ?? { problem: (problem) => runObserver.warning(formatProblem(problem)) },

@@ -10,13 +10,13 @@ import { explainNoSandbox, startProgram } from "../../nemesis/host/sandbox.js";
 import { killProcesses } from "../../nemesis/host/signal.js";
 import type { UndoJournal } from "../../nemesis/index.js";
 import type { Guardian } from "../cluster/guardian.js";
-import type { LaunchCommand } from "../cluster/launch.js";
+import type { NodeFiles } from "../cluster/node-files.js";
 import { readEnd } from "../run/node-logs.js";
 import type { Message } from "./message.js";
 
 export interface NodeProcessOptions {
   readonly name: string;
-  readonly launch: () => LaunchCommand;
+  readonly launch: () => ReturnType<NodeFiles["confine"]>;
   /** Standard error is appended to this file. */
   readonly logFile: string;
   readonly guardian: Guardian;
@@ -75,11 +75,11 @@ export class NodeProcess {
   /** @throws NodeJS.ErrnoException if the program cannot be executed */
   async start(): Promise<void> {
     const { launch, logFile, guardian, journal, onStderr } = this.#options;
-    const { command, args = [], env } = launch();
+    const { command, args = [], env, boundary } = launch();
     const sandbox = (await (noSandbox ??= explainNoSandbox())) === null ? { hostName: this.name } : undefined;
     const log = openSync(logFile, "a");
     const stderr = onStderr === undefined ? log : "pipe";
-    const program = startProgram({ words: [command, ...args], env, stdout: "pipe", stderr, sandbox });
+    const program = startProgram({ words: [command, ...args], env, stdout: "pipe", stderr, sandbox, boundary });
     closeSync(log);
     const { child } = program;
     if (child.pid !== undefined) guardian.watch(child.pid, { group: child.pid });

@@ -7,6 +7,7 @@ import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { execa } from "execa";
 import { findExecutable } from "../../../nemesis/host/run-program.js";
+import type { wrapProgram } from "../../../nemesis/host/sandbox.js";
 
 /** Reserved for documentation, so it hides no real network. */
 const SUBNET = "--cidr=198.51.100.0/24";
@@ -23,10 +24,10 @@ export interface StepResult {
 }
 
 /** In a PID namespace, everything that the command starts ends with it, and with this process. */
-export async function runContained(words: readonly string[]): Promise<StepResult> {
+export async function runContained({ words, env }: ReturnType<typeof wrapProgram>): Promise<StepResult> {
   const unshare = ["unshare", "--map-root-user", "--net", "--pid", "--kill-child", "--mount-proc"];
   const args = [...END_WITH_PARENT, ...unshare, "sh", "-c", AWAIT_NETWORK, "sh", ...words];
-  const step = execa("setpriv", args, { reject: false, all: true });
+  const step = execa("setpriv", args, { reject: false, all: true, env, extendEnv: false });
   await Promise.race([once(step.stdout, "data"), step]);
   const connect = [
     "slirp4netns",

@@ -3,6 +3,8 @@
 import * as fs from "node:fs";
 import { createRequire } from "node:module";
 import { basename, dirname, join, relative } from "node:path";
+import { createFolder, isFolder } from "../../../nemesis/host/file-boundary.js";
+import { wrapProgram } from "../../../nemesis/host/sandbox.js";
 import { explainOfflineBuild, RESOLV_CONF, runContained } from "./build-network.js";
 import { locateCache } from "./container-image.js";
 import * as root from "./container-root.js";
@@ -51,16 +53,6 @@ export function copyFiles(copies: readonly Copy[], layer: string): void {
   }
 }
 
-/** Replaces links on the way, which could lead out of the layer. */
-function createFolder(layer: string, path: string): void {
-  if (path === "/") return;
-  createFolder(layer, dirname(path));
-  const folder = join(layer, path);
-  if (fs.lstatSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return;
-  fs.rmSync(folder, { force: true });
-  fs.mkdirSync(folder);
-}
-
 /** `pattern`: relative to the folder, with * and ? in any part. */
 function matchPaths(folder: string, pattern: string): readonly string[] {
   const match = (paths: readonly string[], part: string): readonly string[] => {
@@ -72,7 +64,7 @@ function matchPaths(folder: string, pattern: string): readonly string[] {
         .replaceAll("?", ".")}$`,
     );
     const list = (path: string) => fs.readdirSync(path).filter((one) => name.test(one));
-    return paths.filter(root.isFolder).flatMap((path) => list(path).map((one) => join(path, one)));
+    return paths.filter(isFolder).flatMap((path) => list(path).map((one) => join(path, one)));
   };
   return join("/", pattern).split("/").reduce(match, [folder]).filter(fs.existsSync);
 }
@@ -90,6 +82,7 @@ const INSTALLATION = new RegExp(
 );
 /** Without these steps an old program would be tested, or none. */
 const COMPILER = /\b(?:build|make|cmake|gcc|g\+\+|clang|javac|mvnw?|gradlew?|tsc|dotnet|go|cargo)(?:\s|$)/;
+const NETWORK_SETTING = /^(?:(?:https?_|all_|no_|GO)proxy|GOSUMDB|SSL_CERT_(?:FILE|DIR))$/i;
 /** Kept between builds. */
 const CACHES = "/.cache";
 
@@ -113,10 +106,10 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
       const matches = matchPaths(from, source);
       if (matches.length === 0 && step.from === null && !/[*?]/.test(source))
         throw new ProgramError(`${file}, line ${step.line}: ${join(relative(".", from), source)} does not exist`);
-      const isInto = step.to.endsWith("/") || (layer !== null && root.isFolder(join(layer, step.to)));
+      const isInto = step.to.endsWith("/") || (layer !== null && isFolder(join(layer, step.to)));
       const isWanted = step.from === null ? (path: string) => isProjectFile(path) && !isIgnored(path) : () => true;
       return matches.flatMap((path) => {
-        const to = join("/", step.to, isInto && !root.isFolder(path) ? basename(path) : "").replace(/(?<=.)\/$/, "");
+        const to = join("/", step.to, isInto && !isFolder(path) ? basename(path) : "").replace(/(?<=.)\/$/, "");
         return listCopies(step.from === null ? fs.realpathSync(path) : path, to, isWanted);
       });
     });
@@ -130,22 +123,26 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
     const machine = join(folder, "machine");
     fs.rmSync(machine, { recursive: true, force: true });
     root.linkMachine(machine, trees, [join(folder, "files")]);
-    fs.mkdirSync(join(machine, CACHES), { recursive: true });
     // It is a link to the file of this machine.
     fs.rmSync(join(machine, "etc/resolv.conf"), { force: true });
     fs.writeFileSync(join(machine, "etc/resolv.conf"), RESOLV_CONF);
-    const { PATH: path = process.env["PATH"], ...env } = step.env;
-    const volumes = [[join(locateCache(), "compilers"), CACHES] as const];
-    const at = { layers: [machine], folder, workdir: step.workdir, path: `${path}:${root.STAND_INS}`, trees, volumes };
-    // Compilers download libraries, so they keep the proxies.
-    const proxies = Object.entries(process.env).filter(([name]) => /^(?:https?|all)_proxy$/i.test(name));
+    const compilers = join(locateCache(), "compilers");
+    fs.mkdirSync(compilers, { recursive: true });
+    const mounts = [...root.mountTrees(trees), { kind: "write", from: compilers, path: CACHES } as const];
+    // Compilers download libraries.
+    const network = Object.entries(process.env).filter(([name]) => NETWORK_SETTING.test(name));
     const caches = ["XDG_CACHE_HOME", "GOMODCACHE", "CARGO_HOME", "npm_config_cache"].map((name) => [
       name,
       join(CACHES, name),
     ]);
-    const assignments = [...proxies, ...caches, ...Object.entries({ GOFLAGS: "-modcacherw", ...env })];
-    const words = [...assignments.map((pair) => pair.join("=")), ...(isShell ? ["sh", "-c", script] : step.words)];
-    const { failed, output } = await runContained([...root.enterRoot(at), "env", ...words]);
+    const env = { ...root.listLocations(), ...Object.fromEntries([...network, ...caches]), ...step.env };
+    const { failed, output } = await runContained(
+      wrapProgram({
+        words: isShell ? ["sh", "-c", script] : step.words,
+        env: { GOFLAGS: "-modcacherw", ...env, PATH: `${env["PATH"]}:${root.STAND_INS}` },
+        boundary: { folder, layers: [machine], mounts, cwd: step.workdir, user: "mapped" },
+      }),
+    );
     if (!failed) return null;
     const lines = output.trim().split("\n");
     const problem = `${file}, line ${step.line} failed with the programs of this machine${offline === null ? "" : ` and without a network (${offline})`}`;
@@ -172,7 +169,7 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
         // In the place of `npm install`.
         for (const { from, to } of copies) {
           const [own, link] = [join(dirname(from), "node_modules"), join(layer, dirname(to), "node_modules")];
-          if (basename(from) !== "package.json" || own !== modules || !root.isFolder(own)) continue;
+          if (basename(from) !== "package.json" || own !== modules || !isFolder(own)) continue;
           fs.rmSync(link, { force: true, recursive: true });
           fs.symlinkSync(join(root.MACHINE, own), link);
         }
@@ -208,5 +205,5 @@ function readIgnored(context: string): (path: string) => boolean {
   // An exception may be for a file in an excluded folder.
   const hasExceptions = /^!.*\//m.test(text);
   const real = fs.realpathSync(context);
-  return (path) => rules.ignores(relative(real, path)) && !(hasExceptions && root.isFolder(path));
+  return (path) => rules.ignores(relative(real, path)) && !(hasExceptions && isFolder(path));
 }

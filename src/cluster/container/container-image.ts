@@ -1,7 +1,7 @@
 /**
  * Takes programs from a container image, for databases that are not installed.
  *
- * Nodes do not run in containers. The file system of the image is copied to a cache, and every program is an ordinary process
+ * Nodes do not run in containers. The file system of the image is copied to a cache, and every node is an ordinary process
  * that has this copy as its root directory. So faults, networks and logs are the same as for installed programs, and all
  * mounts end with the process.
  *
@@ -9,17 +9,16 @@
  */
 
 import { createHash, randomUUID } from "node:crypto";
-import { chmodSync, existsSync, lstatSync, mkdirSync, readlinkSync, renameSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, lstatSync, mkdirSync, readlinkSync, renameSync } from "node:fs";
 import { homedir } from "node:os";
-import { basename, dirname, join, relative } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { execa } from "execa";
-import { AS_USER, canChangeUser } from "../../../nemesis/host/privileges.js";
 import { findExecutable } from "../../../nemesis/host/run-program.js";
 import { runAtEnd } from "../../../nemesis/host/run-at-end.js";
+import { explainNoSandbox } from "../../../nemesis/host/sandbox.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import { listProgramFolders, ProgramError } from "../installed-program.js";
 import { type Build, type ImageConfig, locateDockerfile, readTcpPorts } from "./dockerfile.js";
-import { quoteArgument } from "../../core/quote-argument.js";
 
 export interface ContainerImage extends ImageConfig {
   /** As the user named it. */
@@ -110,11 +109,8 @@ async function copyImage(
   const architecture = ARCHITECTURES[process.arch] ?? process.arch;
   if (Architecture !== architecture)
     throw new ProgramError(`${name} is an image for ${Architecture}, but this machine is ${architecture}`);
-  try {
-    await execa("env", [...dropRoot(), "unshare", "--map-root-user", "--mount", "true"]);
-  } catch (error) {
-    throw new ProgramError(`programs of container images require user namespaces: ${quoteError(error)}`);
-  }
+  const obstacle = await explainNoSandbox();
+  if (obstacle !== null) throw new ProgramError(`programs of container images require user namespaces: ${obstacle}`);
   const id = Id.replace(/^sha256:/, "");
   const images = join(locateCache(), "images");
   mkdirSync(images, { recursive: true });
@@ -131,7 +127,7 @@ async function copyImage(
     const at = text.indexOf("=");
     return [text.slice(0, at), text.slice(at + 1)] as const;
   });
-  const { PATH: path = DEFAULT_PATH, ...env } = Object.fromEntries(variables.filter(isHarmless));
+  const { PATH: path = DEFAULT_PATH, ...env } = Object.fromEntries(variables);
   return {
     name,
     id,
@@ -144,17 +140,6 @@ async function copyImage(
     exposed: readTcpPorts(Object.keys(Config.ExposedPorts ?? {})),
   };
 }
-
-const dropRoot = (): readonly string[] => (canChangeUser() ? AS_USER : []);
-
-/** Variables with which the shell, the dynamic linker, the C library or mount load code or write files. */
-const DANGEROUS =
-  /^(?:LD_|BASH|KVTEST_|LIB(?:MOUNT|BLKID)_|MALLOC_TRACE|GLIBC_|(?:GCONV_|LOC|NLS|CD)PATH$|(?:ENV|IFS|PS4|SHELLOPTS)$)/;
-const SYSTEM_FOLDERS = /^(?:\/(?:usr|opt|lib\w*)(?:\/\w[\w.+-]*)*\/?(?::|$))+$/;
-
-/** The variables also reach the programs of this machine that start those of the image. */
-const isHarmless = ([name, value]: readonly [string, string]): boolean =>
-  name === "LD_LIBRARY_PATH" ? SYSTEM_FOLDERS.test(value) : !DANGEROUS.test(name);
 
 /** What `docker image inspect` prints, and podman too. */
 interface InspectedImage {
@@ -234,10 +219,6 @@ async function exportImage(engine: string, id: string, root: string): Promise<vo
     // Neither follows links. Some distributions protect folders even from their owner.
     await execa("chmod", ["-R", "a-st,u+w,go-w,a+rX", incomplete]);
     await execa("find", [incomplete, "!", "-type", "f", "!", "-type", "d", "!", "-type", "l", "-delete"]);
-    for (const folder of [".", "mount", "bin"].map((name) => join(dirname(root), name))) {
-      mkdirSync(folder, { recursive: true });
-      chmodSync(folder, 0o755);
-    }
     renameIntoPlace(incomplete, root);
   } finally {
     cleanUp.runNow();
@@ -253,22 +234,16 @@ function renameIntoPlace(from: string, to: string): void {
   }
 }
 
-/**
- * Writes a script that runs a program of the image, and returns its path; null if the image does not contain the program.
- * `folder`: next to the copy of the image.
- */
-export function writeScript({ root, path: own }: ContainerImage, folder: string, program: string): string | null {
-  const folders = [...listProgramFolders((path) => locateInImage(root, path)), ...own];
-  const paths = program.startsWith("/") ? [program] : folders.map((one) => join(one, program));
-  const path = paths.find((one) => locateInImage(root, one) !== null);
-  if (path === undefined) return null;
-  const script = join(dirname(root), folder, basename(program));
-  const written = `${script}-${randomUUID()}`;
-  mkdirSync(dirname(script), { recursive: true });
-  writeFileSync(written, formatScript(root, path, [dirname(path), ...folders].join(":")));
-  for (const one of [written, dirname(script)]) chmodSync(one, 0o755);
-  renameSync(written, script);
-  return script;
+/** The folders of the image with programs, as PATH has them. */
+export const listImageFolders = ({ root, path }: ContainerImage): readonly string[] => [
+  ...listProgramFolders((one) => locateInImage(root, one)),
+  ...path,
+];
+
+/** The path of a program inside of the image; null if the image does not contain it. */
+export function findInImage(image: ContainerImage, program: string): string | null {
+  const paths = program.startsWith("/") ? [program] : listImageFolders(image).map((one) => join(one, program));
+  return paths.find((one) => locateInImage(image.root, one) !== null) ?? null;
 }
 
 const LINKS_MAX = 40;
@@ -292,38 +267,3 @@ function locateInImage(root: string, path: string): string | null {
   }
   return join(root, reached);
 }
-
-/** The data directory of the node. Without it, a program of an image sees no directory of this machine. */
-export const DATA_VARIABLE = "KVTEST_DATA";
-
-/**
- * The process number stays the same. The root directory is a read-only overlay of the image and a layer with the mount points,
- * which hides links of the image in their place. Programs run as user 1, which has a name in most images, because some refuse
- * to run as root. Their files belong to the current user, who is never root.
- */
-const formatScript = (root: string, program: string, path: string): string => `#!/bin/sh
-work=/ data=/ real=/ user=
-[ -z "$${DATA_VARIABLE}" ] || work=$PWD data=$${DATA_VARIABLE} real=$(realpath "$${DATA_VARIABLE}")
-[ "$(id -u)" != 0 ] || user=${quoteArgument(dropRoot().join(" "))}
-cd ${quoteArgument(dirname(root))} || exit
-exec $user unshare --map-root-user --mount --propagation=slave --ipc /bin/sh -euc '
-  path=$1 work=$2 data=$3 real=$4
-  shift 4
-  mount() { command mount --no-canonicalize "$@"; }
-  mount -t tmpfs kvtest mount
-  mkdir mount/root
-  for directory in ${REPLACED_FOLDERS.join(" ")} etc "$work" "$real" "$data"; do mkdir -p "mount/points/$directory"; done
-  cat /etc/hosts > mount/points/etc/hosts
-  mount -t overlay -o ro,nosuid,nodev,lowerdir=mount/points:${basename(root)} kvtest mount/root
-  for directory in dev proc sys; do mount --rbind /$directory mount/root/$directory; done
-  for directory in tmp dev/shm; do mount -t tmpfs -o nosuid kvtest mount/root/$directory; done
-  for directory in "$work" "$real" "$data"; do
-    [ "$directory" != / ] || continue
-    mkdir -p "mount/root$directory"
-    mount --rbind "$directory" "mount/root$directory"
-  done
-  unshare=$(command -v unshare)
-  export PATH="$path" TMPDIR=/tmp
-  exec "$unshare" --map-user=1 --map-group=1 --root=mount/root --wd="$work" "$0" "$@"
-' ${[program, path].map(quoteArgument).join(" ")} "$work" "$data" "$real" "$@"
-`;

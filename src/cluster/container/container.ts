@@ -6,7 +6,8 @@
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { execa } from "execa";
-import { canChangeUser, USER_ID } from "../../../nemesis/host/privileges.js";
+import { createFolder } from "../../../nemesis/host/file-boundary.js";
+import { USER_ID } from "../../../nemesis/host/privileges.js";
 import { findExecutable } from "../../../nemesis/host/run-program.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import { buildOnMachine, copyFiles, describeCopies, listCopies } from "./container-build.js";
@@ -14,7 +15,7 @@ import { buildImage, type ContainerImage, openImage } from "./container-image.js
 import * as root from "./container-root.js";
 import type { ClusterDefinition, LaunchCommand, NodeSpec } from "../launch.js";
 import { type Build, type ImageConfig, readDockerfile } from "./dockerfile.js";
-import { ProgramError } from "../installed-program.js";
+import { chooseImageUser, ProgramError } from "../installed-program.js";
 import { fillLaunchTemplate, listNodes, type NodeDefinition, resolveNode } from "../node-definition.js";
 
 /** The files of a node. It may change them anywhere; the changes survive a kill, and are kept in its data directory. */
@@ -122,29 +123,28 @@ interface ContainerNode {
 
 async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) => LaunchCommand> {
   const { definition, name, node, programs } = container;
-  const mounts = Object.entries(node.container?.volumes ?? {});
+  const volumes = Object.entries(node.container?.volumes ?? {});
   const { config, image } = programs;
   const { start: template = {} } = node;
   if (typeof template === "function")
     throw new ProgramError(`${name} has a container, so its start must be a template`);
   const workdir = resolve("/", config.workdir, template.cwd ?? ".");
-  const missing = mounts.find(([, from]) => from !== null && !existsSync(from));
+  const missing = volumes.find(([, from]) => from !== null && !existsSync(from));
   if (missing !== undefined)
     throw new ProgramError(`the volume ${missing[0]} of ${name}: ${missing[1]} does not exist`);
-  const copies = mounts.flatMap(([path, from]) => (from === null ? [] : listCopies(realpathSync(from), path)));
-  const empty = mounts.flatMap(([path, from]) => (from === null ? [path] : [])).toSorted();
+  const copies = volumes.flatMap(([path, from]) => (from === null ? [] : listCopies(realpathSync(from), path)));
+  const empty = volumes.flatMap(([path, from]) => (from === null ? [path] : [])).toSorted();
   const context = node.container?.build?.context;
   const trees =
     image === null ? root.listProgramTrees(context === undefined ? [] : [join(context, "node_modules")]) : [];
   const own = await root.findCached([describeCopies(copies), empty, workdir, programs.layers, trees], (folder) => {
-    root.addMountPoints(join(folder, "top"), [...empty, workdir]);
+    for (const path of [...empty, workdir]) createFolder(folder, resolve(`/top${path}`));
     copyFiles(copies, join(folder, "top"));
     if (image === null) root.linkMachine(join(folder, "machine"), trees, [join(folder, "top"), ...programs.layers]);
   });
   const layers = [join(own, "top"), ...programs.layers, ...(image === null ? [join(own, "machine")] : [])];
-  // Images are untrusted.
-  const changesUser = image !== null && canChangeUser();
-  for (const layer of changesUser ? layers : [])
+  const user = image === null ? "mapped" : chooseImageUser();
+  for (const layer of user === "changed" ? layers : [])
     if (statSync(layer).uid !== USER_ID) await execa("chown", ["-R", "-h", `${USER_ID}:${USER_ID}`, layer]);
 
   return (spec) => {
@@ -154,23 +154,11 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
     const words = command === "" ? [...config.entrypoint, ...(keepsCmd ? config.cmd : []), ...given] : given;
     // Output that waits in a buffer is lost at a kill, and has the wrong time in the report.
     const defaults = { HOSTNAME: name, PYTHONUNBUFFERED: "1", PYTHONDONTWRITEBYTECODE: "1" };
-    const all: Variables = { ...defaults, ...config.env, ...env };
-    const { PATH: path = process.env["PATH"], ...variables } = all;
-    const volumes = empty.map((inside) => [join(spec.dataDir, "volumes", inside), inside] as const);
-    const at = {
-      layers,
-      folder: spec.dataDir,
-      workdir,
-      path: `${path}:${root.STAND_INS}`,
-      trees,
-      volumes,
-      changesUser,
-    };
-    const [program = "", ...rest] = [
-      ...root.enterRoot(at),
-      ...(image === null ? adaptToMachine(words, layers) : words),
-    ];
-    return { command: program, args: rest, env: variables };
+    const all: Variables = { ...defaults, ...(image === null && root.listLocations()), ...config.env, ...env };
+    const [program = "", ...rest] = image === null ? adaptToMachine(words, layers) : words;
+    const mounts = [...root.mountTrees(trees), ...empty.map((path) => ({ kind: "empty", path }) as const)];
+    const variables = { HOME: "/root", ...all, PATH: `${all["PATH"]}:${root.STAND_INS}` };
+    return { command: program, args: rest, env: variables, root: { layers, mounts, user, cwd: workdir } };
   };
 }
 
@@ -204,7 +192,7 @@ const MISSING: readonly (readonly [RegExp, (name: string) => string])[] = [
     (name) => `the npm package ${name} (run npm install in the store's folder)`,
   ],
   [
-    /failed to execute (\S+): No such file|sh: (?:\d+: )?(?:exec: )?(\S+): (?:command )?not found/,
+    /env: '([^']+)': No such file|sh: (?:\d+: )?(?:exec: )?(\S+): (?:command )?not found/,
     (name) => `the program ${name}`,
   ],
   [/loading shared libraries: ([^:]+)/, (name) => `the library ${name}`],

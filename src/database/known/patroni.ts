@@ -1,7 +1,7 @@
 /** PostgreSQL with Patroni: each node runs a member of etcd, Patroni, and the server that Patroni manages. */
 
-import { realpathSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
 import type { DatabaseDefinition, NamedAddress } from "../definition.js";
 import { findProgram } from "../../cluster/installed-program.js";
@@ -111,7 +111,7 @@ function startNode(node: NodeSpec, settings: { readonly [name: string]: string }
     "rm -f pg/postmaster.pid",
     `etcd ${options.join(" ")} >etcd.log 2>&1 &`,
     // There may be links to some of the programs of PostgreSQL in other directories.
-    `PATH="${dirname(realpathSync(findProgram("postgres") ?? ""))}:$PATH" patroni patroni.yml || status=$?`,
+    `PATH="$(dirname "$(realpath "${findProgram("postgres") ?? ""}")"):$PATH" patroni patroni.yml || status=$?`,
     // Without Patroni the node is down.
     "kill $!",
     "exit ${status:-0}",

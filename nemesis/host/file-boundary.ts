@@ -1,0 +1,214 @@
+/**
+ * The files that a program sees: this machine read-only, or layers such as an image, with mounts on top. Everything that the
+ * program writes ends up in one folder, where it survives a kill. The mounts end with the program.
+ *
+ *     FOLDER/files/PATH    what the program has written to PATH (for a copy: the upper layer of overlayfs)
+ *     FOLDER/work          what the kernel needs for that
+ *     FOLDER/root          the root directory, in the mount namespace of the program only
+ */
+
+import { execFileSync, spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import * as fs from "node:fs";
+import { basename, dirname, join, relative } from "node:path";
+import { listUserOptions, USER_ID } from "./privileges.js";
+import { findExecutable } from "./run-program.js";
+
+export interface FileBoundary {
+  /** Takes all changes. It must be on a local file system that is no overlay. */
+  readonly folder: string;
+  /** Folders that make up the root directory, the highest first. The program may change them anywhere. Default: this machine. */
+  readonly layers?: readonly string[];
+  /** Later ones cover earlier ones. Their paths are absolute and without links. */
+  readonly mounts: readonly Mount[];
+  /** The working directory inside. */
+  readonly cwd: string;
+  /** mapped: the program sees itself as `USER_ID`. changed: it is that user, which needs root. Default: the current user. */
+  readonly user?: "mapped" | "changed";
+}
+
+/**
+ * empty: a folder of its own. absent: a file is left out. The others show `from` of this machine, by default at the same path.
+ * copy: changes stay private. read: it cannot be changed. write: changes are real.
+ */
+export interface Mount {
+  readonly kind: "empty" | "absent" | "copy" | "read" | "write";
+  readonly path: string;
+  readonly from?: string;
+}
+
+/**
+ * Arguments: the folder, a table as in fstab(5), the writable folders, "--", and the options of unshare with the command. All
+ * mounts are made read-only first, so that no mistake and no link of an image can change anything outside.
+ */
+const ENTER = `
+folder=$1 table=$2
+shift 2
+mount -n --all --types noproc -o remount,bind,ro 2>/dev/null || true
+while read -r _ _ _ _ path options rest; do
+  case $options:$rest in ro* | *"- proc "*) continue ;; esac
+  [ ! -w "$(printf %b "$path")" ] || { echo "kvtest: cannot make $path read-only" >&2; exit 1; }
+done </proc/self/mountinfo
+while [ "$1" != -- ]; do mount -n --bind "$1" "$1"; mount -n -o remount,bind,rw "$1"; shift; done
+shift
+cd "$folder/work"
+mount -n -t tmpfs kvtest table
+printf '%s\\n' "$table" >table/fstab
+mount -n --no-canonicalize --all --fstab table/fstab ||
+  { echo "kvtest: cannot keep files in $folder (expected Linux 5.13 and a local file system that is no overlay)" >&2; exit 1; }
+for name in */work/work; do [ ! -d "$name" ] || chmod 700 "$name"; done
+exec unshare --root="$folder/root" "$@"`;
+
+/** Prepares the folder, and returns the words that run the rest of a command inside. The process number stays the same. */
+export function enterBoundary(boundary: FileBoundary): readonly string[] {
+  const { layers, cwd, user } = boundary;
+  fs.mkdirSync(boundary.folder, { recursive: true });
+  const folder = fs.realpathSync(boundary.folder);
+  const [files, root] = [join(folder, "files"), join(folder, "root")];
+  const owner = user === "changed" ? USER_ID : undefined;
+  for (const path of ["/files", "/root", "/work/table"]) createFolder(folder, path, owner);
+  // It may have copies of private files.
+  fs.chmodSync(files, 0o700);
+  const table: (readonly string[])[] = [];
+  const bind = (from: string, path: string, how = "rbind") => table.push([from, join(root, path), "none", how]);
+  const overlay = (lowers: readonly string[], path: string): void => {
+    // The options of a mount cannot have every character of a path, so they name links.
+    const id = createHash("sha256").update(path).digest("hex").slice(0, 12);
+    createFolder(folder, `/work/${id}/work`);
+    const [upper, ...links] = [join(files, path), ...lowers].map((target, i) => {
+      createLink(target, join(folder, "work", id, String(i)));
+      return `${id}/${i}`;
+    });
+    const options = `userxattr,index=off,nosuid,nodev,lowerdir=${links.join(":")},upperdir=${upper},workdir=${id}/work`;
+    table.push(["kvtest", join(root, path), "overlay", options]);
+  };
+  // Mount points are made in `files`, where they replace the links of an image and those of an earlier start.
+  const add = ({ kind, path, from = path }: Mount): void => {
+    const own = join(files, path);
+    const isFile = kind === "absent" || (kind !== "empty" && !isFolder(from));
+    createFolder(files, isFile ? dirname(path) : path, owner);
+    // A "whiteout" of overlayfs.
+    if (kind === "absent") return void (exists(own) || execFileSync("mknod", [own, "c", "0", "0"]));
+    if (kind === "copy" && fs.lstatSync(from).isSymbolicLink()) return createLink(fs.readlinkSync(from), own);
+    if (isFile && fs.lstatSync(own, { throwIfNoEntry: false })?.isFile() !== true) {
+      fs.rmSync(own, { force: true, recursive: true });
+      fs.writeFileSync(own, "");
+    }
+    if (kind === "empty") return void bind(own, path, "bind");
+    if (kind !== "copy" || isFile) return void bind(from, path);
+    fs.chmodSync(own, fs.statSync(from).mode | 0o700);
+    const below = points.filter((point) => point !== from && isWithin(point, from));
+    if (below.length === 0) return overlay([from], path);
+    // The kernel makes no overlay of a folder with mounts below it.
+    add({ kind: "empty", path });
+    for (const name of fs.readdirSync(from)) {
+      const entry = { path: join(path, name), from: join(from, name) };
+      if (isOpen(entry.from)) add({ kind: below.includes(entry.from) ? "read" : "copy", ...entry });
+    }
+  };
+  // Disks of nodes are next to the folder, and no obstacle.
+  const points = listMountPoints().filter((point) => !isWithin(point, dirname(folder)));
+  if (layers === undefined) bind("/", "/");
+  else overlay(layers, "/");
+  const system = layers === undefined ? [] : ["/dev", "/proc", "/sys", "/etc/hosts"].filter(fs.existsSync);
+  for (const path of system) add({ kind: "read", path });
+  for (const from of layers === undefined ? [] : listEnvFiles())
+    add({ kind: "read", from, path: join(OWN_PROGRAMS, basename(from)) });
+  table.push(["kvtest", join(root, "dev/shm"), "tmpfs", "nosuid"]);
+  for (const mount of boundary.mounts) add(mount);
+  for (const path of TEMPORARY) {
+    createFolder(files, path, owner);
+    fs.chmodSync(join(files, path), 0o1777);
+  }
+
+  const escape = (field: string): string =>
+    field.replace(/[ \t\n\\]/g, (one) => `\\${one.charCodeAt(0).toString(8).padStart(3, "0")}`);
+  const writable = boundary.mounts.flatMap(({ kind, path, from = path }) => (kind === "write" ? [from] : []));
+  const ids = {
+    // A user namespace leaves the program no capabilities.
+    same: process.getuid?.() === 0 ? [] : ["--map-current-user"],
+    mapped: [`--map-user=${USER_ID}`, `--map-group=${USER_ID}`],
+    changed: [`--setuid=${USER_ID}`, `--setgid=${USER_ID}`],
+  };
+  return [
+    ...(user === "changed" ? ["setpriv", "--no-new-privs"] : []),
+    ...["unshare", ...listUserOptions(), "--mount", "/bin/sh", "-ec", ENTER, "kvtest-files", folder],
+    table.map((fields) => fields.map(escape).join(" ")).join("\n"),
+    ...[folder, ...writable.filter((path) => !isWithin(path, folder)), "--", ...ids[user ?? "same"], `--wd=${cwd}`],
+  ];
+}
+
+/** Folders in which every user may create files. */
+export const TEMPORARY = ["/tmp", "/var/tmp"];
+
+/** The path under which the kernel knows a file in the folder of a boundary when the program has opened it. */
+export function locateInRoot(folder: string, path: string): string {
+  const files = join(folder, "files");
+  return join(folder, "root", isWithin(path, files) ? relative(files, path) : path);
+}
+
+/** An image need not have `env`, so it gets that of this machine here. */
+const OWN_PROGRAMS = "/.kvtest-env";
+let envFiles: readonly string[] | undefined;
+
+/** The program, and its libraries with the dynamic linker. */
+function listEnvFiles(): readonly string[] {
+  const env = findExecutable("env") ?? "/usr/bin/env";
+  return (envFiles ??= [env, ...(spawnSync("ldd", [env], { encoding: "utf8" }).stdout?.match(/\/\S+/g) ?? [])]);
+}
+
+/** The words that run `env` of this machine inside. */
+export function locateEnv(boundary?: FileBoundary): readonly string[] {
+  if (boundary?.layers === undefined) return ["env"];
+  const [env, ...libraries] = listEnvFiles().map((file) => join(OWN_PROGRAMS, basename(file)));
+  const linker = libraries.find((file) => basename(file).startsWith("ld"));
+  return linker === undefined ? [env!] : [linker, "--library-path", OWN_PROGRAMS, env!];
+}
+
+const listMountPoints = (): readonly string[] =>
+  fs
+    .readFileSync("/proc/self/mountinfo", "utf8")
+    .split("\n")
+    .flatMap((line) => line.split(" ")[4] ?? [])
+    .map((path) => path.replace(/\\(\d{3})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 8))));
+
+/** Creates the absolute `path` below `layer`. Replaces links on the way, which could lead out of the layer. */
+export function createFolder(layer: string, path: string, owner?: number): void {
+  if (path === "/") return;
+  createFolder(layer, dirname(path), owner);
+  const folder = join(layer, path);
+  if (fs.lstatSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return;
+  fs.rmSync(folder, { force: true });
+  fs.mkdirSync(folder);
+  fs.chmodSync(folder, 0o755);
+  if (owner !== undefined) fs.lchownSync(folder, owner, owner);
+}
+
+function createLink(target: string, path: string): void {
+  // The disk may be full at a restart.
+  if (fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() && fs.readlinkSync(path) === target) return;
+  fs.rmSync(path, { force: true, recursive: true });
+  fs.symlinkSync(target, path);
+}
+
+const exists = (path: string): boolean => fs.lstatSync(path, { throwIfNoEntry: false }) !== undefined;
+
+export const isWithin = (path: string, folder: string): boolean => !/^\.\.(?:\/|$)/.test(relative(folder, path));
+
+export function isFolder(path: string): boolean {
+  try {
+    return fs.statSync(path).isDirectory();
+  } catch {
+    return false;
+  }
+}
+
+/** Whether it exists, and this user may read it. */
+export function isOpen(path: string): boolean {
+  try {
+    fs.accessSync(path, fs.constants.R_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
