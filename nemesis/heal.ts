@@ -1,6 +1,6 @@
 /** Repairs what a crashed run left broken, according to its undo journal. */
 
-import { copyFileSync, existsSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ProcessId } from "./system.js";
 import { openUndoJournal, readUndoJournal, type Undo } from "./host/undo-journal.js";
@@ -8,6 +8,7 @@ import { removeFaketimeFiles } from "./host/faketime.js";
 import { TABLE } from "./network/firewall.js";
 import { closeSharedDevice } from "./network/shared-devices.js";
 import { poll } from "./timeout.js";
+import { restoreFile } from "./host/files.js";
 import { setProcessPriority } from "./host/priority.js";
 import { isAlive, hasEnded, readProcess } from "./host/processes.js";
 import { sendFiuCommands } from "./host/failure-points.js";
@@ -89,7 +90,7 @@ async function applyUndo(undo: Undo): Promise<string> {
   if (undo.undo === "file") {
     // The copy is made before the damage, so without a copy the file is intact.
     if (!existsSync(undo.copy)) return `${description}: never changed`;
-    copyFileSync(undo.copy, undo.path);
+    restoreFile(undo.path, undo.copy);
     return description;
   }
   if (undo.undo === "unmount") {

@@ -4,9 +4,10 @@
  * the program's own clock (`readClock`) proves the fault.
  */
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { ClockSetting, Target } from "../system.js";
+import { replaceFile } from "./files.js";
 
 export interface FakeClock extends Required<Pick<Target, "setClock">> {
   /** Environment variables that the program must be started with. */
@@ -38,9 +39,7 @@ export function createFakeClock(file: string, pid: () => number | null): FakeClo
   if (library === null) throw new Error("libfaketime is not installed");
   mkdirSync(dirname(file), { recursive: true });
   const write = (text: string): void => {
-    // The program may have put a link there.
-    rmSync(`${file}.new`, { force: true });
-    writeFileSync(`${file}.new`, `${text}\n`, { flag: "wx" });
+    replaceFile(`${file}.new`, `${text}\n`);
     renameSync(`${file}.new`, file);
   };
   write(TRUE_TIME);

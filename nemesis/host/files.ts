@@ -5,8 +5,8 @@
 
 import {
   closeSync,
+  constants,
   copyFileSync,
-  existsSync,
   fstatSync,
   ftruncateSync,
   lchownSync,
@@ -14,12 +14,15 @@ import {
   mkdirSync,
   openSync,
   readdirSync,
+  readFileSync,
   readSync,
+  realpathSync,
   rmSync,
   statSync,
+  writeFileSync,
   writeSync,
 } from "node:fs";
-import { join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import type { Damage } from "../faults/damage.js";
 import type { DamageResult } from "../system.js";
 import { type UndoJournal, NO_UNDO_JOURNAL } from "./undo-journal.js";
@@ -55,24 +58,52 @@ export function damageFiles(damage: Damage, options: DamageOptions): DamageResul
   const chosen = candidates[Math.floor(draw() * candidates.length)];
   if (chosen === undefined) return { description: null, restore: () => Promise.resolve() };
   const { file, records } = chosen;
+  const path = join(realpathSync(dirname(file)), basename(file));
   mkdirSync(copies, { recursive: true });
   const copy = join(copies, `${process.pid}-${++copied}`);
-  copyFileSync(file, copy);
-  const n = journal.begin({ undo: "file", path: resolve(file), copy: resolve(copy) });
-  const fd = openSync(file, "r+");
-  let done: string | null;
-  try {
-    done = DAMAGES[damage.kind](fd, damage, { syncedBytes: options.syncedBytes?.(file) ?? null, records, draw });
-  } finally {
-    closeSync(fd);
-  }
+  copyFileSync(path, copy);
+  const n = journal.begin({ undo: "file", path, copy: resolve(copy) });
+  const facts = { syncedBytes: options.syncedBytes?.(file) ?? null, records, draw };
+  const done = changeOwnFile(path, (fd) => DAMAGES[damage.kind](fd, damage, facts));
   // The damage is meant to stay, so nothing is left to undo after a crash.
   journal.end(n);
   return {
     description:
       done === null ? null : `${file}: ${done}${records.length > 0 ? " (the file has keys of the test)" : ""}`,
-    restore: async () => copyFileSync(copy, file),
+    restore: async () => restoreFile(path, copy),
   };
+}
+
+/**
+ * Every change of a node's file goes through here, because the node may have put a link to a file of the user in its place, or
+ * in that of a folder above it. A missing file is created.
+ *
+ * @param path had no links when kvtest chose it
+ * @throws if it has a link now, or the file has a second name
+ */
+export function changeOwnFile<T>(path: string, change: (fd: number) => T): T {
+  const refuse = () => new Error(`${path} is a link or behind one (expected a file of the node)`);
+  if (realpathSync(dirname(path)) !== dirname(path)) throw refuse();
+  if (lstatSync(path, { throwIfNoEntry: false }) !== undefined && !isOwnFile(path)) throw refuse();
+  const fd = openSync(path, constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW);
+  try {
+    return change(fd);
+  } finally {
+    closeSync(fd);
+  }
+}
+
+export const restoreFile = (path: string, copy: string): void =>
+  changeOwnFile(path, (fd) => {
+    const content = readFileSync(copy);
+    ftruncateSync(fd);
+    writeFileSync(fd, content);
+  });
+
+/** Writes a file for a node, such as its configuration. Whatever has that name is removed first, also a link. */
+export function replaceFile(path: string, text: string, { mode = 0o666 } = {}): void {
+  rmSync(path, { force: true });
+  writeFileSync(path, text, { flag: "wx", mode });
 }
 
 /** The rest goes to any file and any byte, because headers, indexes and votes matter too. */
@@ -87,7 +118,7 @@ function listCandidates({
   sinceMs,
   draw,
 }: DamageOptions): readonly { file: string; records: readonly number[] }[] {
-  const all = files().filter((path) => existsSync(path) && statSync(path).size > 0);
+  const all = files().filter((path) => isOwnFile(path) && statSync(path).size > 0);
   const isAimed = (marker ?? sinceMs) !== undefined && draw() < AIMED_SHARE;
   const changed = isAimed ? all.filter((file) => statSync(file).mtimeMs >= (sinceMs ?? 0)) : [];
   const found = changed.map((file) => ({ file, records: marker === undefined ? [] : findAll(file, marker) }));
@@ -96,7 +127,8 @@ function listCandidates({
   return found.length > 0 ? found : all.map((file) => ({ file, records: [] }));
 }
 
-function findAll(file: string, text: string): readonly number[] {
+/** The positions of a text in a file. */
+export function findAll(file: string, text: string): readonly number[] {
   const step = 2 ** 20;
   const chunk = Buffer.alloc(step + Buffer.byteLength(text) - 1);
   const positions: number[] = [];
@@ -201,6 +233,12 @@ export function listOwnFiles(folder: string): readonly string[] {
   return isOwnFolder(folder) ? list(folder).toSorted() : [];
 }
 
+/** With a second name, it may be a file of the user. */
+function isOwnFile(path: string): boolean {
+  const status = lstatSync(path, { throwIfNoEntry: false });
+  return status?.isFile() === true && status.nlink === 1;
+}
+
 const isOwnFolder = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 
 /** Deletes everything in the folder but not the folder itself, and follows no link. Returns the number of bytes in deleted files. */
@@ -217,6 +255,6 @@ export function changeOwner(folder: string, id: number): void {
   lchownSync(folder, id, id);
   for (const path of readdirSync(folder).map((name) => join(folder, name))) {
     if (isOwnFolder(path)) changeOwner(path, id);
-    else if (lstatSync(path).nlink === 1) lchownSync(path, id, id);
+    else if (isOwnFile(path)) lchownSync(path, id, id);
   }
 }

@@ -3,9 +3,10 @@
  * the right to mount.
  */
 
-import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeSync } from "node:fs";
+import { existsSync, mkdirSync, realpathSync, rmSync, writeSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { Target } from "../system.js";
+import { changeOwnFile } from "./files.js";
 import { type UndoJournal, NO_UNDO_JOURNAL } from "./undo-journal.js";
 import { runSystemTool } from "./run-program.js";
 
@@ -37,15 +38,15 @@ export async function openSmallDisk(
   let isOpen = true;
   let hits = 0;
   let isFull: (() => boolean) | null = null;
-  const filler = join(path, FILLER);
+  const filler = join(realpathSync(path), FILLER);
   return {
     diskFailures: SMALL_DISK_FAILURES,
     async setDisk(failure) {
       if (failure !== null && failure.kind !== "full")
         throw new Error(`unsupported disk failure: ${failure.kind} (expected full)`);
       if (failure === null) rmSync(filler, { force: true });
-      else fill(filler);
-      isFull = failure === null ? null : () => !hasRoom(join(path, `${FILLER}-probe`));
+      else changeOwnFile(filler, fill);
+      isFull = failure === null ? null : () => !hasRoom(`${filler}-probe`);
     },
     // The program's own calls are not counted. A test write by the harness fails exactly when the program's writes
     // fail.
@@ -63,17 +64,12 @@ export async function openSmallDisk(
 }
 
 /** Writes until not a single byte fits. */
-function fill(file: string): void {
-  const fd = openSync(file, "a");
-  try {
-    for (let size = CHUNK_BYTES; size >= 1; size = Math.floor(size / 2)) {
-      const chunk = Buffer.alloc(size);
-      while (tryWrite(fd, chunk)) {
-        // Repeats until the write fails.
-      }
+function fill(fd: number): void {
+  for (let size = CHUNK_BYTES; size >= 1; size = Math.floor(size / 2)) {
+    const chunk = Buffer.alloc(size);
+    while (tryWrite(fd, chunk)) {
+      // Repeats until the write fails.
     }
-  } finally {
-    closeSync(fd);
   }
 }
 
@@ -87,11 +83,9 @@ function tryWrite(fd: number, chunk: Buffer): boolean {
 }
 
 function hasRoom(file: string): boolean {
-  const fd = openSync(file, "w");
   try {
-    return tryWrite(fd, Buffer.alloc(1));
+    return changeOwnFile(file, (fd) => tryWrite(fd, Buffer.alloc(1)));
   } finally {
-    closeSync(fd);
     rmSync(file, { force: true });
   }
 }

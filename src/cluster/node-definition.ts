@@ -1,7 +1,7 @@
 /** What differs between the nodes of a database, and the templates of their start commands. */
 
-import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { replaceFile } from "../../nemesis/host/files.js";
 import type { Container } from "./container/container.js";
 import type { ClusterDefinition, LaunchCommand, NodeSpec, ReadyCheck } from "./launch.js";
 
@@ -108,11 +108,7 @@ export function resolveLaunchCommand(database: ClusterDefinition, node: NodeSpec
   if (start === undefined) throw new Error(`no start command for ${database.name}`);
   if (typeof start === "function") return requireOwnProcess(database, start(node));
   const { files, ...launch } = fillLaunchTemplate(database, start, node);
-  for (const [name, text] of Object.entries(files)) {
-    // The node may have put a link in its place.
-    rmSync(join(node.dataDir, name), { force: true });
-    writeFileSync(join(node.dataDir, name), text, { flag: "wx" });
-  }
+  for (const [name, text] of Object.entries(files)) replaceFile(join(node.dataDir, name), text);
   return requireOwnProcess(database, launch);
 }
 

@@ -1,11 +1,11 @@
-import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { heal } from "../../nemesis/heal.js";
 import { openUndoJournal, readUndoJournal } from "../../nemesis/host/undo-journal.js";
 
-const folder = mkdtempSync(join(tmpdir(), "kvtest-heal-"));
+const folder = mkdtempSync(join(realpathSync(tmpdir()), "kvtest-heal-"));
 let files = 0;
 const journalFile = (): string => join(folder, `journal-${++files}.jsonl`);
 

@@ -1,9 +1,9 @@
 /** NATS JetStream, as a key-value store and as a log. Through the package `nats`. */
 
 import { randomUUID } from "node:crypto";
-import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { KV, NatsConnection, NatsError } from "nats";
+import { replaceFile } from "../../../nemesis/host/files.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Json } from "../../../checker/history/event.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
@@ -86,7 +86,7 @@ function startServer({ name, host, port, dataDir, peers }: NodeSpec): LaunchComm
   };
   const file = join(dataDir, "server.conf");
   // The configuration format includes JSON.
-  writeFileSync(file, JSON.stringify(config, null, 2));
+  replaceFile(file, JSON.stringify(config, null, 2));
   return { command: "nats-server", args: ["-c", file], cwd: dataDir };
 }
 

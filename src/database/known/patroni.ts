@@ -1,7 +1,7 @@
 /** PostgreSQL with Patroni: each node runs a member of etcd, Patroni, and the server that Patroni manages. */
 
-import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { replaceFile } from "../../../nemesis/host/files.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
 import type { DatabaseDefinition, NamedAddress } from "../definition.js";
 import { findProgram } from "../../cluster/installed-program.js";
@@ -104,7 +104,7 @@ function startNode(node: NodeSpec, settings: { readonly [name: string]: string }
     },
   };
   // JSON is YAML.
-  writeFileSync(join(dataDir, "patroni.yml"), JSON.stringify(config, null, 2));
+  replaceFile(join(dataDir, "patroni.yml"), JSON.stringify(config, null, 2));
   const options = Object.entries(etcd).map(([option, value]) => `--${option} ${value}`);
   const script = [
     // The process that it names may be another one by now.

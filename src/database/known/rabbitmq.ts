@@ -1,8 +1,9 @@
 /** RabbitMQ, tested with one queue. Through the package `amqplib`. */
 
-import { chmodSync, existsSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import type { ChannelModel, ConfirmChannel } from "amqplib";
+import { replaceFile } from "../../../nemesis/host/files.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Json } from "../../../checker/history/event.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
@@ -83,9 +84,9 @@ function startServer({ host, port, dataDir, peers }: NodeSpec, partitions: strin
     "disk_free_limit.absolute = 50MB",
     "log.console = true",
   ];
-  writeFileSync(file("rabbitmq.conf"), `${config.join("\n")}\n`);
-  writeFileSync(file("plugins"), "[rabbitmq_management].\n");
-  if (!existsSync(file(".erlang.cookie"))) writeFileSync(file(".erlang.cookie"), "kvtest");
+  replaceFile(file("rabbitmq.conf"), `${config.join("\n")}\n`);
+  replaceFile(file("plugins"), "[rabbitmq_management].\n");
+  if (!existsSync(file(".erlang.cookie"))) replaceFile(file(".erlang.cookie"), "kvtest");
   chmodSync(file(".erlang.cookie"), 0o600);
   return {
     command: findServer(),

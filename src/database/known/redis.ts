@@ -1,8 +1,9 @@
 /** Redis: a primary with replicas, and Sentinel for the failover. Valkey has the same protocol and configuration. */
 
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
+import { replaceFile } from "../../../nemesis/host/files.js";
 import { majorityOf } from "../../../checker/base/quorum.js";
 import type { Json } from "../../../checker/history/event.js";
 import { REAL_TIME } from "../../../nemesis/index.js";
@@ -138,10 +139,10 @@ function startServer(node: ServerSpec, settings: Settings, program: string): Lau
     "repl-ping-replica-period 1",
     ...(name === "n1" ? [] : [`replicaof ${primary.host} ${primary.port}`]),
   ];
-  if (!existsSync(server)) writeFileSync(server, `${lines.join("\n")}\n`, PRIVATE);
+  if (!existsSync(server)) replaceFile(server, `${lines.join("\n")}\n`, PRIVATE);
   if (failover !== "sentinel") return { command: `${program}-server`, args: [server], cwd: dataDir };
   const sentinel = join(dataDir, "sentinel.conf");
-  if (!existsSync(sentinel)) writeFileSync(sentinel, formatSentinelConfig(node, primary), PRIVATE);
+  if (!existsSync(sentinel)) replaceFile(sentinel, formatSentinelConfig(node, primary), PRIVATE);
   const script = `${program}-server "$1" --sentinel & exec ${program}-server "$2"`;
   return { command: "sh", args: ["-c", script, "sh", sentinel, server], cwd: dataDir };
 }

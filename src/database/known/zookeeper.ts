@@ -1,9 +1,9 @@
 /** Apache ZooKeeper. */
 
-import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
+import { replaceFile } from "../../../nemesis/host/files.js";
 import type { Json } from "../../../checker/history/event.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
 import { applySteps, type DatabaseClient, DefiniteError } from "../definition.js";
@@ -73,8 +73,8 @@ function startServer({ name, index, host, port, dataDir, peers }: NodeSpec, snap
     "4lw.commands.whitelist=srvr",
     ...servers,
   ];
-  writeFileSync(join(dataDir, "zoo.cfg"), `${config.join("\n")}\n`);
-  writeFileSync(join(dataDir, "myid"), `${index + 1}\n`);
+  replaceFile(join(dataDir, "zoo.cfg"), `${config.join("\n")}\n`);
+  replaceFile(join(dataDir, "myid"), `${index + 1}\n`);
   return {
     command: findProgram("zkServer.sh") ?? "zkServer.sh",
     args: ["start-foreground", "./zoo.cfg"],
