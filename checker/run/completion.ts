@@ -44,7 +44,8 @@ export function checkCompletion(history: History, record: RunRecord | null): Ver
     record?.end === "complete"
       ? listMissing(history, record)
       : { atEnd: [describeEarlyEnd(history, record)], before: [] };
-  const reasons = [...atEnd, ...before];
+  const shared = (record?.sharedFiles ?? []).slice(0, 1).map((file) => `the nodes share files, such as ${file}`);
+  const reasons = [...shared, ...atEnd, ...before];
   const coverage = record === null ? { trials: "", readBack: "", untested: "" } : describeCoverage(history, record);
   const parts = { Trials: coverage.trials, "Read back": coverage.readBack, "Not tested": coverage.untested };
   const covered = Object.entries(parts).flatMap(([name, text]) => (text === "" ? [] : `${name}: ${text}.`));

@@ -25,6 +25,15 @@ export type RunEventValues = {
   readonly "final-reads": null;
   readonly replicas: ReplicaWait;
   readonly end: { readonly interrupted: boolean };
+  readonly files: FileFindings;
+};
+
+/** Some paths, as the nodes see them. */
+export type FileFindings = {
+  /** Files from before the run, in places where nodes keep their data. */
+  readonly earlier: readonly string[];
+  /** Files with keys of the test that belong to no single node. */
+  readonly shared: readonly string[];
 };
 
 export type RunPlan = {
@@ -128,6 +137,7 @@ export interface RunRecord extends RunPlan {
   /** Index of the event that begins the final phase; null: the run did not get there. */
   readonly finalFrom: number | null;
   readonly hasFinalReads: boolean;
+  readonly sharedFiles?: readonly string[];
   readonly wait: ReplicaWait | null;
   /** missing: the history stops before the end of the run, for example because kvtest was killed. */
   readonly end: "complete" | "interrupted" | "missing";
@@ -160,6 +170,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
       ? { index: unrecovered.index, lost: textsOf(lost), waitedMs: toMs(waitedMs), lateMs: toMs(lateMs) }
       : null,
     finalFrom: last("final")?.index ?? null,
+    ...(last("files") && { sharedFiles: textsOf(fieldsOf(last("files")?.value)["shared"]) }),
     hasFinalReads: last("final-reads") !== undefined,
     wait:
       outcome === undefined

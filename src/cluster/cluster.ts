@@ -228,6 +228,8 @@ export class Cluster implements TestCluster {
 
   readonly time = REAL_TIME;
 
+  readonly inspectFiles = (keyPrefix: string) => this.#program.files?.inspect(keyPrefix);
+
   /** A stream to the node. `from`: the node whose links it takes. Default: the links of the clients. */
   connect(node: string, from?: string): Duplex {
     return this.#network.dial(node, this.#portOf(node), from);

@@ -3,9 +3,10 @@
  * and data directory, and cannot change anything else. All that it writes is in `data/NODE` of the run directory.
  */
 
-import { existsSync, mkdirSync, realpathSync, rmSync } from "node:fs";
+import { existsSync, lstatSync, mkdirSync, readdirSync, realpathSync, rmSync, statSync } from "node:fs";
 import { homedir } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
+import type { FileFindings } from "../../checker/run/run-record.js";
 import {
   type FileBoundary,
   isFolder,
@@ -14,6 +15,7 @@ import {
   type Mount,
   TEMPORARY,
 } from "../../nemesis/host/file-boundary.js";
+import { findAll } from "../../nemesis/host/files.js";
 import { explainNoSandbox } from "../../nemesis/host/sandbox.js";
 import type { LaunchCommand } from "./launch.js";
 
@@ -26,10 +28,21 @@ export interface NodeFilesOptions {
   readonly hide?: readonly string[];
 }
 
+let isAnnounced = false;
+
+/** The consequence, for a warning. No other one follows in this process. */
+export function announceNoBoundary(): string {
+  isAnnounced = true;
+  return "nodes can change your files, and share those outside of their {data}";
+}
+
 export class NodeFiles {
   readonly #options: NodeFilesOptions;
   /** Why the nodes have no boundary; null: they have one. */
   readonly obstacle: string | null;
+  readonly #startedMs = Date.now();
+  /** By node: its latest start. */
+  readonly #launches = new Map<string, LaunchCommand & { readonly boundary?: FileBoundary }>();
 
   private constructor(options: NodeFilesOptions, obstacle: string | null) {
     this.#options = options;
@@ -44,7 +57,7 @@ export class NodeFiles {
     const obstacle = await explainNoSandbox(() => ({ boundary: bounded.confine(PROBE, { command: "true" }).boundary }));
     rmSync(join(options.dir, "data", PROBE), { recursive: true, force: true });
     if (obstacle === null) return bounded;
-    warn(`no file boundary (${obstacle}), so the nodes can change your files and share them; give each its {data}`);
+    if (!isAnnounced) warn(`no file boundary (${obstacle}), so ${announceNoBoundary()}`);
     return new NodeFiles(options, obstacle);
   }
 
@@ -59,6 +72,7 @@ export class NodeFiles {
   confine<Launch extends LaunchCommand>(node: string, launch: Launch): Launch & { readonly boundary?: FileBoundary } {
     const { dir, project, hide = [] } = this.#options;
     const { root } = launch;
+    this.#launches.set(node, launch);
     if (this.obstacle !== null && root === undefined) return launch;
     const cwd = root?.cwd ?? resolveLinks(launch.cwd ?? project);
     const copies = root === undefined ? listCopies(launch, [project, cwd]) : root.cwd === undefined ? [cwd] : [];
@@ -78,8 +92,82 @@ export class NodeFiles {
       ...(launch.writable ?? []).map((path) => ({ kind: "write", path: realpathSync(path) }) as const),
     ];
     const boundary = { folder: join(dir, "data", node), layers: root?.layers, user: root?.user, mounts, cwd };
+    this.#launches.set(node, { ...launch, boundary });
     return { ...launch, boundary };
   }
+
+  /** Call it at the end of the run. `keyPrefix`: all keys of the test begin with it. */
+  inspect(keyPrefix: string): FileFindings {
+    const { dir, project } = this.#options;
+    const launches = [...this.#launches].filter(([node]) => node !== PROBE);
+    const earlier = launches.flatMap(([, { boundary }]) => (boundary ? listEarlierFiles(boundary, project) : []));
+    const unbounded = launches.filter(([, { boundary }]) => boundary === undefined);
+    const isOfOneNode = (path: string): boolean =>
+      unbounded.filter(([node]) => new RegExp(`(?<![a-z\\d])${node}(?!\\d)`).test(relative(project, path))).length ===
+      1;
+    const hasKeys = (path: string): boolean =>
+      statSync(path).mtimeMs >= this.#startedMs && (path.includes(keyPrefix) || findAll(path, keyPrefix).length > 0);
+    const folders = unbounded.flatMap(([, { cwd = project, args = [], env = {} }]) => [
+      project,
+      resolve(cwd),
+      ...[...args, ...Object.values(env)].map((word) => resolve(cwd, word.replace(/^-[\w-]+=/, ""))),
+    ]);
+    const shared = [...new Set(unbounded.length > 1 ? folders : [])]
+      .filter((path) => path === project || !isWithin(project, path))
+      .flatMap((path) => listFiles(path, (folder) => !isWithin(realpathSync(folder), dir)))
+      .filter((path) => !isOfOneNode(path) && attempt(() => hasKeys(path), false));
+    const shorten = (paths: readonly string[]) => [...new Set(paths)].toSorted().slice(0, FILES_MAX);
+    return { earlier: shorten(earlier), shared: shorten(shared.map((path) => relative(project, path))) };
+  }
+}
+
+const FILES_MAX = 20;
+/** What interpreters and build tools write by themselves. */
+const CACHE = /^(?:__pycache__|node_modules|target|\.(?:cache|npm|git))$/;
+
+/** Nodes may remove files at any time. */
+function attempt<T>(read: () => T, otherwise: T): T {
+  try {
+    return read();
+  } catch {
+    return otherwise;
+  }
+}
+
+/** The path if it is a file, or the files below it, without caches and links. */
+function listFiles(path: string, isEntered: (folder: string) => boolean): readonly string[] {
+  const list = () => {
+    const status = lstatSync(path);
+    if (!status.isDirectory()) return status.isFile() && status.size > 0 ? [path] : [];
+    const names = isEntered(path) ? readdirSync(path).filter((name) => !CACHE.test(name)) : [];
+    return names.flatMap((name) => listFiles(join(path, name), isEntered));
+  };
+  return attempt(list, []);
+}
+
+/**
+ * The files from before the run that a node has changed, and those next to what it has written. The kernel does not record what
+ * was only read.
+ */
+function listEarlierFiles({ folder, layers = [], mounts, cwd }: FileBoundary, project: string): readonly string[] {
+  const files = join(folder, "files");
+  const written = listFiles(files, () => true).map((path) => path.slice(files.length));
+  const locate = (path: string): readonly string[] => {
+    const kind = mounts.findLast((mount) => isWithin(path, mount.path))?.kind;
+    if (kind !== undefined) return kind === "copy" ? [path] : [];
+    // The lowest layer is the system, unless an engine has built the project into it.
+    return (cwd !== "/" && isWithin(path, cwd) ? layers : layers.slice(0, -1)).map((layer) => join(layer, path));
+  };
+  // Programs are there too.
+  const general = [cwd, project, resolveLinks(homedir()), "/", ...TEMPORARY];
+  const neighbours = [...new Set(written.map((path) => dirname(path)))]
+    .filter((path) => !general.includes(path))
+    .flatMap((path) =>
+      locate(path).flatMap((lower) => attempt(() => readdirSync(lower), []).map((name) => join(path, name))),
+    );
+  return [...written, ...neighbours]
+    .filter((path) => locate(path).some((lower) => listFiles(lower, () => false).length > 0))
+    .map((path) => (isWithin(path, cwd) ? relative(cwd, path) : path));
 }
 
 /** No node has this name. */

@@ -2,6 +2,8 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { canMount } from "../../nemesis/host/privileges.js";
+import { explainNoSandbox } from "../../nemesis/host/sandbox.js";
+import { announceNoBoundary } from "../cluster/node-files.js";
 import { describeFix } from "../cluster/packages.js";
 import { type Obstacle, HAS_PRIVATE_NETWORK, findObstacle } from "../cluster/private-network.js";
 import type { PreparedPrograms } from "../core/database.js";
@@ -79,8 +81,9 @@ export async function chooseNetwork(
   const obstacle = ofMachine ?? cannotMove;
   if (obstacle === null) return "outside";
   if (network === undefined) {
+    const files = ofMachine === null || (await explainNoSandbox()) === null ? "" : ` and ${announceNoBoundary()}`;
     warn(
-      `no private namespaces (${obstacle.why}), so partitions cut only the links to {peers}; to fix it: ${describeFix(obstacle)}`,
+      `no private namespaces (${obstacle.why}), so partitions cut only the links to {peers}${files}; to fix it: ${describeFix(obstacle)}`,
     );
     return "links";
   }

@@ -2,7 +2,7 @@
 
 import type { Links, System, Time } from "../../nemesis/index.js";
 import type { Address } from "./endpoint.js";
-import type { NodeExit } from "../../checker/run/run-record.js";
+import type { FileFindings, NodeExit } from "../../checker/run/run-record.js";
 
 export interface TestCluster {
   readonly nodes: readonly { readonly name: string }[];
@@ -25,6 +25,8 @@ export interface TestCluster {
   watchExits?(onExit: (exit: NodeExit) => void): () => void;
   /** Starts the nodes that are down. Resolves with those that stay down. */
   restartNodes?(signal: AbortSignal): Promise<readonly string[]>;
+  /** What the nodes did with files besides their own. Absent: they have none. */
+  inspectFiles?(keyPrefix: string): FileFindings | undefined;
   /** The messages that the links recorded. Absent: they do not record any. */
   readonly messageLog?: Pick<Links, "messages">;
   /** Advances the virtual clock until the work is done. Absent: the clock is real. */

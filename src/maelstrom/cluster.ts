@@ -236,6 +236,8 @@ export class MaelstromCluster implements TestCluster {
     this.#clients.clear();
   }
 
+  readonly inspectFiles = (keyPrefix: string) => this.#options.files.inspect(keyPrefix);
+
   /** Kills all nodes synchronously. For a second Ctrl-C and for crashes of kvtest. */
   killNow(): void {
     this.#guardian.killAll();

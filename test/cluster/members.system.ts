@@ -2,8 +2,9 @@
 
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { afterEach, expect, test } from "vitest";
+import { listOwnFiles } from "../../nemesis/host/files.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { createInjector } from "../../nemesis/inject/injector.js";
 import type { InjectionResult } from "../../nemesis/system.js";
@@ -151,7 +152,7 @@ test("a second attempt to add a node leaves the data of the member alone", async
   const { cluster, dir } = await startExternal();
   await (await inject(cluster, { f: "remove", who: ["n3"] })).undo();
   await cluster.system.add?.("n3");
-  expect(readdirSync(join(dir, "data", "n3"))).toEqual(["log"]);
+  expect(listOwnFiles(join(dir, "data", "n3")).map((file) => basename(file))).toEqual(["log"]);
 });
 
 test("a kill waits until its node has joined", async () => {

@@ -36,7 +36,7 @@ for (const [name, set, logIn, refusal] of [
       for (const node of cluster.nodes) {
         await expect(logIn(cluster.directAddressOf(node.name).port)).rejects.toThrow(refusal);
         expect(readFileSync(`/proc/${node.pid}/status`, "utf8")).not.toMatch(/^Uid:\s+0\b/m);
-        expect(statSync(join(dir, "data", node.name)).mode & 0o077).toBe(0);
+        expect(statSync(join(dir, "data", node.name, "data")).mode & 0o077).toBe(0);
       }
     } finally {
       await cluster.stop();
