@@ -17,6 +17,7 @@ import type { Address } from "../core/endpoint.js";
 import { HostError } from "../core/usage-error.js";
 import { Guardian } from "./guardian.js";
 import type { LaunchCommand } from "./launch.js";
+import { limitLog } from "./log-limit.js";
 import { createReferenceHardware, type ReferenceHardware } from "./reference-hardware.js";
 import { prepareWithoutRoot } from "./without-root.js";
 
@@ -145,10 +146,12 @@ export function createNodeRunner(name: string, { dataDir, logFile, guardian, jou
   };
 
   const awaitEnd = async (program: StartedProgram, firstPid: number): Promise<ExitStatus> => {
+    const endLimit = limitLog(logFile);
     const { code, signal } = await program.exited;
     const isAlone = (await processes.state()) === "gone";
     while ((await processes.state()) !== "gone") await sleep(END_POLL_INTERVAL_MS);
     program.release();
+    endLimit();
     guardian.forget(firstPid);
     for (const entry of undoEntries) journal.end(entry);
     undoEntries = [];

@@ -44,13 +44,13 @@ const EXIT_LINES = 20;
 const RESTART_DELAY_MS = 500;
 const FIRST_STARTS_MAX = 12;
 
-/** The last lines from the byte `from` on. The log of a remote host is not on this machine. */
+/** The last lines from the byte `from` on, unless the log was shortened. The log of a remote host is not on this machine. */
 export function readLogEnd(logFile: string, from: number): readonly string[] {
   if (!existsSync(logFile)) return [];
   const descriptor = openSync(logFile, "r");
   try {
     const { size } = fstatSync(descriptor);
-    const buffer = Buffer.alloc(Math.max(0, Math.min(size - from, LOG_BYTES)));
+    const buffer = Buffer.alloc(Math.min(size < from ? size : size - from, LOG_BYTES));
     readSync(descriptor, buffer, 0, buffer.length, size - buffer.length);
     const lines = buffer
       .toString()

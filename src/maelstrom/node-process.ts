@@ -10,6 +10,7 @@ import { explainNoSandbox, startProgram } from "../../nemesis/host/sandbox.js";
 import { killProcesses } from "../../nemesis/host/signal.js";
 import type { UndoJournal } from "../../nemesis/index.js";
 import type { Guardian } from "../cluster/guardian.js";
+import { limitLog } from "../cluster/log-limit.js";
 import type { NodeFiles } from "../cluster/node-files.js";
 import { readEnd } from "../run/node-logs.js";
 import type { Message } from "./message.js";
@@ -92,6 +93,7 @@ export class NodeProcess {
     const entry =
       sandbox || members === null ? null : journal.begin({ undo: "end", processes: members.identity.known });
     const awaitEnd = async (): Promise<void> => {
+      const endLimit = limitLog(logFile);
       const exit = await program.exited;
       // Nothing can send messages to the helpers of a node whose program has ended.
       await killProcesses(async () => (await members?.list()) ?? []);
@@ -100,6 +102,7 @@ export class NodeProcess {
       const read = Promise.allSettled(outputs.map((stream) => finished(stream, { writable: false })));
       await Promise.race([read, sleep(OUTPUT_END_MS, null, { ref: false })]);
       for (const stream of outputs) stream.destroy();
+      endLimit();
       guardian.forget(pid);
       if (entry !== null) journal.end(entry);
       const isExpected = this.#isTerminating || this.#child !== child;

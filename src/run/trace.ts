@@ -9,6 +9,7 @@
 import { statSync } from "node:fs";
 import { stripVTControlCharacters } from "node:util";
 import type { Operation } from "../../checker/history/operation.js";
+import { OMISSION } from "../cluster/log-limit.js";
 import type { Exchange } from "../core/client.js";
 import { formatExchange } from "../core/exchange-text.js";
 import { hideSecrets } from "../core/secrets.js";
@@ -71,7 +72,9 @@ export class ActivityRecorder {
     const logs = [...this.#sizes].map(([{ node, file }, sizes]) => ({ node, sizes, content: readLogStart(file) }));
     const listLines = ({ node, sizes, content }: (typeof logs)[number]): readonly TraceLine[] => {
       const lines: TraceLine[] = [];
-      for (let [from, line, at] = [0, 1, 0]; from < content.length; line++) {
+      // After an omission, the position of a line does not tell its time.
+      const length = content.includes(OMISSION) ? content.indexOf(OMISSION) : content.length;
+      for (let [from, line, at] = [0, 1, 0]; from < length; line++) {
         const found = content.indexOf("\n", from);
         const end = found < 0 ? content.length : found;
         while (at < sizes.length && sizes[at]!.bytes < end) at++;
