@@ -136,11 +136,18 @@ describe("a service", () => {
 
   test("gets copies of its programs and configuration, and none of old data", () => {
     const { nodes } = translate(
-      "  a: { build: ., volumes: [./app:/app, ./conf:/conf, ./a.json:/a.json, ./data/a:/app/db, ./new:/new, named:/named] }",
-      { "app/main.py": "", "conf/a.json": "", "a.json": "", "data/a/state.yaml": "" },
+      "  a: { build: ., command: /bin/kv, volumes: [./bin:/bin, ./etc:/etcd-data, ./etc:/seed:ro, ./app:/app, ./conf:/conf, ./a.json:/a.json, ./data/a:/app/db, ./new:/new, named:/named] }",
+      {
+        "app/main.py": "",
+        "conf/a.yaml": "",
+        "a.json": "",
+        "data/a/state.json": "",
+        "etc/member/wal": "",
+        "bin/kv": "",
+      },
     );
     const empty = Object.entries(nodes["a"]!.container!.volumes!).filter(([, from]) => from === null);
-    expect(empty.map(([path]) => path)).toEqual(["/app/db", "/new", "/named"]);
+    expect(empty.map(([path]) => path)).toEqual(["/etcd-data", "/app/db", "/new", "/named"]);
   });
 
   test("waits for others, restarts, and finds them at their fixed addresses", () => {

@@ -1,7 +1,7 @@
 /** Translates a Compose file (Compose Specification, "Services") into the definitions of nodes. */
 
 import { existsSync, readdirSync, statSync } from "node:fs";
-import { basename, dirname, join, relative, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { split } from "shlex";
 import { errorMessage } from "../../../checker/base/text.js";
 import { CLIENTS, NODE_NAME } from "../../../nemesis/system.js";
@@ -108,11 +108,16 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
     if (health === null && corrections[name]?.ready === undefined)
       note("not honoured: a health check without a URL (a node is ready when its port is open)", name);
     for (const key of listIgnoredKeys(service, started)) note(`not honoured: ${key}`, name);
-    const volumes = service.volumes.flatMap(({ source, target, isReadOnly }) => {
-      const isData = source === null || !existsSync(source) || (!isReadOnly && holdsData(source, target));
-      if (isData && source !== null && existsSync(source))
-        note(`${target} starts empty, without the files of this machine`, name);
-      return /\/(?:node_modules|\.?venv|docker\.sock)$/.test(target) ? [] : [[target, isData ? null : source] as const];
+    const volumes = service.volumes.flatMap((volume) => {
+      const { source, target, identity, isReadOnly } = volume;
+      if (/\/(?:node_modules|\.?venv|docker\.sock)$/.test(target)) return [];
+      if (!startsEmpty(volume, service, stage)) return [[target, source] as const];
+      const others = started.flatMap(([, other]) => (other === service ? [] : other.volumes));
+      if (identity !== null && !isReadOnly && others.some((other) => other.identity === identity))
+        note(`not honoured: sharing ${target} (each node has its own)`, name);
+      if (source !== null && existsSync(source))
+        note(`${target} starts empty, without the files of this machine (with :ro, the node gets a copy)`, name);
+      return [[target, null] as const];
     });
     const needs = (isStrict: boolean): readonly string[] =>
       Object.entries(service.depends_on)
@@ -130,7 +135,7 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
     const node: NodeDefinition = {
       role,
       start: {
-        ...(program !== undefined && { command: toTemplate(program) }),
+        ...(program && { command: toTemplate(program) }),
         ...((program ?? words) !== undefined && { args: rest.map(toTemplate) }),
         env: Object.fromEntries(Object.entries(environment).map(([key, value]) => [key, toTemplate(value)])),
         ...(service.working_dir !== undefined && { cwd: service.working_dir }),
@@ -141,7 +146,7 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
       after: needs(true),
       soonAfter: needs(false),
       hostNames: [...new Set(hostNames)],
-      published: service.ports.flatMap(({ published }) => published ?? []),
+      published: service.ports.flatMap(({ published }) => published || []),
       container: {
         ...(build === undefined ? { image: service.image! } : { build }),
         volumes: Object.fromEntries(volumes),
@@ -260,17 +265,26 @@ function inheritPorts(nodes: readonly (readonly [string, NodeDefinition])[]): ty
   });
 }
 
-const PROGRAM_FILE = /\.(?:py|[cm]?[jt]s|go|rs|rb|java|jar|sh|conf|cfg|ini|toml|ya?ml|sql|pem|crt)$|^Dockerfile/;
+const PROGRAM_FILE =
+  /\.(?:py|[cm]?[jt]s|go|rs|rb|java|jar|sh|conf|cfg|ini|toml|ya?ml|sql|pem|crt)$|^(?:Dockerfile|config\.)/;
 
-/** Whether a folder has what earlier runs of the store have left, and not its program or configuration. */
-function holdsData(source: string, target: string): boolean {
-  if (!statSync(source).isDirectory() || /conf|cert|secret|src|etc|bin/.test(`${basename(source)} ${basename(target)}`))
-    return false;
-  const isNamedData = /data|logs?$|state|storage|var\/lib/.test(
-    `${basename(dirname(source))} ${basename(source)} ${target}`,
+/** A folder that the service may write to does, whatever it is called, unless the program or its configuration is there. */
+function startsEmpty(
+  { source, target, isReadOnly }: Service["volumes"][number],
+  service: Service,
+  stage: Stage | null,
+) {
+  if (source === null || !existsSync(source)) return true;
+  if (isReadOnly || !statSync(source).isDirectory()) return false;
+  const command = [service.entrypoint ?? stage?.entrypoint ?? [], service.command ?? stage?.cmd ?? []].flat();
+  const named = command
+    .flatMap((word) => word.split(/[\s=]/))
+    .map((word) => relative(target, resolve("/", service.working_dir ?? stage?.workdir ?? "/", word)));
+  const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
+  return (
+    !named.some((path) => !path.startsWith("..") && isFile(join(source, path))) &&
+    !readdirSync(source).some((name) => PROGRAM_FILE.test(name))
   );
-  const names = isNamedData && resolve(source) !== resolve(".") ? [] : readdirSync(source);
-  return !names.some((name) => PROGRAM_FILE.test(name));
 }
 
 /** They change nothing that a test can see. */
@@ -279,11 +293,6 @@ const IRRELEVANT = /^(?:x-.*|labels|logging|tty|stdin_open|init|platform|pull_po
 /** `all`: the services that are started. */
 function listIgnoredKeys(service: Service, all: readonly (readonly [string, Service])[]): readonly string[] {
   const others = all.map(([, other]) => other).filter((other) => other !== service);
-  const isShared = ({ identity, source, target, isReadOnly }: Service["volumes"][number]): boolean =>
-    identity !== null &&
-    !isReadOnly &&
-    (source === null || !existsSync(source) || holdsData(source, target)) &&
-    others.some(({ volumes }) => volumes.some((volume) => volume.identity === identity));
   const { network_mode: mode, networks, deploy = {} } = service;
   const isHostMode = mode === "host" && others.every((other) => other.network_mode === mode);
   return [
@@ -291,6 +300,5 @@ function listIgnoredKeys(service: Service, all: readonly (readonly [string, Serv
     ...Object.keys(deploy).flatMap((key) => (["replicas", "restart_policy"].includes(key) ? [] : [`deploy.${key}`])),
     ...(mode === undefined || mode === "bridge" || isHostMode ? [] : ["network_mode"]),
     ...(others.every((other) => other.networks.names.join() === networks.names.join()) ? [] : ["separate networks"]),
-    ...service.volumes.filter(isShared).map(({ target }) => `sharing ${target} (each node has its own)`),
   ];
 }
