@@ -1,6 +1,7 @@
 /** Runs the command line: help, errors and exit codes for all commands. */
 
 import { Command, CommanderError } from "commander";
+import { hideValues } from "../core/secrets.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { isForeignError } from "../database/foreign-code.js";
 import { escapeInvisible } from "../report/chart/html.js";
@@ -36,7 +37,7 @@ function reportFailure(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.valid : EXIT.usage;
   const { exitCode, text } = describeFailure(error);
   // Names and values from files may contain control characters.
-  process.stderr.write(`kvtest: ${escapeInvisible(text)}\n`);
+  process.stderr.write(`kvtest: ${escapeInvisible(hideValues(text))}\n`);
   return exitCode;
 }
 

@@ -5,6 +5,7 @@ import { availableParallelism } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { Command } from "commander";
 import { formatCount, toKebabCase } from "../../checker/base/text.js";
+import { HIDDEN, hideInJson } from "../core/secrets.js";
 import { PLAIN_VALUE } from "../database/configure.js";
 import { isBuiltIn } from "../config/load.js";
 import { formatOptions, splitSettings, normalizeOptions } from "../config/options.js";
@@ -155,7 +156,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
     mayRepeat: prepared.mayRepeat,
     databases: prepared.databases,
   };
-  const report = await runAll(plan, prepared.tests, control).finally(() => shutdown.release());
+  const report = hideInJson(await runAll(plan, prepared.tests, control).finally(() => shutdown.release()));
   writeJson(join(dir, SWEEP_FILES.summary), report);
   writeFileAtomically(join(dir, SWEEP_FILES.page), await renderSweep(report));
   if (flags.plot !== undefined) await drawPlot(flags.plot, report);
@@ -246,8 +247,11 @@ interface Prepared {
 }
 
 async function readSweep(flags: Flags, dir: string): Promise<Prepared> {
-  const plan = readPlan(dir);
-  if ("problem" in plan) throw new UsageError("cannot continue this sweep:", [plan.problem]);
+  const stored = readPlan(dir);
+  if ("problem" in stored) throw new UsageError("cannot continue this sweep:", [stored.problem]);
+  // Secrets were not stored, so the user repeats them.
+  const secrets = Object.entries(readAxes(flags, []).fixed).filter(([field]) => stored.fixed[field]?.includes(HIDDEN));
+  const plan = { ...stored, fixed: { ...stored.fixed, ...Object.fromEntries(secrets) } };
   const settings = plan.settings.map((setting) => ({ ...plan.fixed, ...setting }));
   const foreign = [...findForeignFlags(plan), ...findUnnamedPrograms(settings, flags)];
   if (foreign.length > 0) throw new UsageError("cannot continue this sweep:", foreign);

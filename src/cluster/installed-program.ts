@@ -80,8 +80,15 @@ export async function readVersion(
   const folder = image && mkdtempSync(join(tmpdir(), "kvtest-"));
   const boundary = image && { folder: folder!, layers: [image.root], mounts: [], cwd: "/", user: chooseImageUser() };
   try {
-    const { words, env } = wrapProgram({ words: [findProgram(command) ?? command, ...args], env: image?.env, boundary });
-    const { stdout, stderr } = await promisify(execFile)(words[0]!, words.slice(1), { env, timeout: VERSION_TIMEOUT_MS });
+    const { words, env } = wrapProgram({
+      words: [findProgram(command) ?? command, ...args],
+      env: image?.env,
+      boundary,
+    });
+    const { stdout, stderr } = await promisify(execFile)(words[0]!, words.slice(1), {
+      env,
+      timeout: VERSION_TIMEOUT_MS,
+    });
     return /\d+(?:\.\d+)+/.exec(`${stdout}\n${stderr}`)?.[0] ?? null;
   } catch {
     return null;

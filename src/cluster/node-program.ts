@@ -14,7 +14,10 @@ export type RunningNode = Address & { readonly name: string };
 
 export interface NodeProgram {
   /** `ready`: the latest ready line of the node; null at its first start. */
-  launch(spec: NodeSpec, ready: ReadyLine | null): LaunchCommand & Pick<NodeLaunch, "files" | "withoutRoot" | "dataDir">;
+  launch(
+    spec: NodeSpec,
+    ready: ReadyLine | null,
+  ): LaunchCommand & Pick<NodeLaunch, "files" | "withoutRoot" | "dataDir">;
   /** Default: the nodes have the files of their host. */
   readonly files?: NodeFiles;
   /** How to detect that a node is ready: it prints a ready line on stdout, or `isReady` is polled. */

@@ -8,6 +8,7 @@ import { HAS_PRIVATE_NETWORK, type Obstacle, startInPrivateNetwork } from "../cl
 import type { PreparedPrograms } from "../core/database.js";
 import { type RunObserver, completeObserver } from "../core/observer.js";
 import { quoteArgument } from "../core/quote-argument.js";
+import { hideValues } from "../core/secrets.js";
 import type { ScheduledTest } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
@@ -84,7 +85,8 @@ export async function runTest(
   const warnings: string[] = [];
   const observer: RunObserver = {
     ...completeObserver(given),
-    warning: (text) => {
+    warning: (whole) => {
+      const text = hideValues(whole);
       warnings.push(text);
       given?.warning?.(text);
     },

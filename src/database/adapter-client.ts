@@ -318,7 +318,7 @@ const isPair = (value: Json): value is readonly [Json, Json] => Array.isArray(va
 
 /** As in the history: the name of the error, and its message. */
 export const describeError = (error: unknown): string =>
-  `${toErrorName(error)}: ${hideSecrets(errorMessage(error).slice(0, ERROR_LENGTH_MAX))}`;
+  `${toErrorName(error)}: ${hideSecrets(errorMessage(error).slice(0, 10_000)).slice(0, ERROR_LENGTH_MAX)}`;
 
 function toErrorName(error: unknown): ErrorName {
   if (error instanceof DefiniteError) return error.error;

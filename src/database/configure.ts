@@ -5,7 +5,7 @@ import type { FaultKind } from "../../nemesis/fault.js";
 import { describeAttachedSupport, describeProcessSupport, type ExternalHardware } from "../cluster/fault-support.js";
 import { NODE_ACTIONS } from "../cluster/launch.js";
 import type { Placement, ConfiguredDatabase, DatabaseSupport, Promised } from "../core/database.js";
-import { hideSecrets } from "../core/secrets.js";
+import { addSecrets, HIDDEN, hideSecrets, isSecretName, showValues } from "../core/secrets.js";
 import { nameNodes, NODES_MAX, type TestSpec } from "../core/test-spec.js";
 import { type DatabaseDefinition, type DatabasePreset, isLeaderFoundByWrites, listOperations } from "./definition.js";
 import { listNodes, resolveNode, hasContainers } from "../cluster/node-definition.js";
@@ -50,6 +50,7 @@ export function applySettings(
     if (/^\d+\.\.\d+$/.test(value))
       problems.push(invalidValue("--set", `${name}=${value}`, "expected one value; kvtest sweep takes ranges"));
   if (problems.length > before) return null;
+  showValues(Object.values(texts));
   const parsed = parseDefinition({
     ...(isPreset ? written.create(values) : written),
     ...((endpoints ?? commands) && { attach: { endpoints: endpoints ?? [], ...(commands && { commands }) } }),
@@ -61,13 +62,21 @@ export function applySettings(
     return null;
   }
   const { definition } = expanded.value;
-  const recorded = Object.entries(expanded.value.settings)
+  // What comes from a Compose file or a setting must be as valid as what was written.
+  const { notes: _, ...translated } = definition;
+  const again = parseDefinition(translated);
+  if (!again.ok) {
+    problems.push(...again.problems);
+    return null;
+  }
+  addSecrets(texts, "named");
+  const recorded = Object.entries(isPreset ? texts : expanded.value.settings)
     .filter(([name, value]) => Object.hasOwn(texts, name) || (value !== "" && PLAIN_VALUE.test(value)))
-    .map(([name, value]) => [name, hideSecrets(`${name}=${value}`).slice(name.length + 1, name.length + 101)] as const);
+    .map(([name, value]) => [name, isSecretName(name) ? HIDDEN : hideSecrets(value).slice(0, 100)] as const);
   return {
     ...source,
     definition: bin === undefined ? definition : { ...definition, bin },
-    settings: isPreset ? texts : Object.fromEntries(recorded),
+    settings: Object.fromEntries(recorded),
   };
 }
 

@@ -76,7 +76,7 @@ export function createExternalProgram({
       const { env = {}, args = [] } = command;
       // The node may log them without their names.
       addSecrets(env);
-      for (const [i, flag] of args.entries()) if (flag.startsWith("-")) addSecrets({ [flag]: args[i + 1] });
+      for (const [i, flag] of args.entries()) if (flag.startsWith("-")) addSecrets({ [flag]: args[i + 1] }, "named");
       return { cwd, ...command, withoutRoot, dataDir };
     },
     files,

@@ -75,17 +75,21 @@ const hardware = z.strictObject({
 });
 const word = z
   .union([z.string(), z.number(), z.boolean()], 'expected text (a placeholder needs quotes: "{port}")')
-  .transform(String);
-const variables = z.record(z.string(), word);
+  .transform(String)
+  .refine((text) => !text.includes("\0"), "expected text without a null byte");
+const variables = z.record(z.string().regex(/^[^=\0]+$/), word);
 const launchTemplate = z
   .strictObject({
-    command: z.string().min(1).exactOptional(),
+    command: z
+      .string()
+      .regex(/^[^\0]+$/, "expected a program")
+      .exactOptional(),
     args: z.array(word).exactOptional(),
     env: variables.exactOptional(),
     firstArgs: z.array(word).exactOptional(),
     firstEnv: variables.exactOptional(),
     files: z.record(z.string().regex(/^\w[\w.-]*$/, "expected the name of a file"), z.string()).exactOptional(),
-    cwd: z.string().exactOptional(),
+    cwd: word.exactOptional(),
     peer: z.union([z.string(), z.array(word)]).exactOptional(),
     separator: z.string().exactOptional(),
   })
@@ -117,24 +121,25 @@ const commonToNodes = {
     .exactOptional(),
   port: port.exactOptional(),
   ready: z
-    .union([z.literal("tcp"), z.strictObject({ http: z.string().startsWith("/") }), code], {
+    .union([z.literal("tcp"), z.strictObject({ http: z.string().regex(/^\/[!-~]*$/) }), code], {
       error: 'expected "tcp", { http: "/path" } or a function',
     })
     .exactOptional(),
   restart: z.boolean().exactOptional(),
 };
 const programs = z.enum(["image", "machine"]).exactOptional();
+const imageName = z.string().regex(/^\w[!-~]*$/, "expected the name of an image");
 const container = z.strictObject({
-  image: z.string().min(1).exactOptional(),
+  image: imageName.exactOptional(),
   build: z
     .strictObject({
       context: z.string(),
       dockerfile: z.string().exactOptional(),
-      target: z.string().exactOptional(),
+      target: word.exactOptional(),
       args: variables.exactOptional(),
     })
     .exactOptional(),
-  volumes: z.record(z.string().startsWith("/"), z.string().nullable()).exactOptional(),
+  volumes: z.record(z.string().regex(/^\/[^\0]*$/), word.nullable()).exactOptional(),
   programs,
 });
 const node = z.preprocess(
@@ -262,6 +267,7 @@ const databaseDefinition = z
     files: z
       .array(z.string().regex(/^(?!\/|.*(?:^|\/)\.\.(?:\/|$))/, "expected a path inside of the working directory"))
       .exactOptional(),
+    secrets: z.array(z.string().regex(/^[\w-]+$/, "expected the name of a setting or variable")).exactOptional(),
     hide: z.array(z.string().min(1)).exactOptional(),
     packages: z.array(z.string()).exactOptional(),
     version: z.array(z.string()).min(1).exactOptional(),

@@ -155,6 +155,8 @@ export interface DatabaseDefinition<F extends string = never> extends ClusterDef
    * Files and folders that the start command needs, relative to its working directory. They are copied to remote hosts.
    */
   readonly files?: readonly string[];
+  /** Names of settings and variables whose values are hidden in results, besides those such as PASSWORD and TOKEN. */
+  readonly secrets?: readonly string[];
   /** Command that prints the version for the report. */
   readonly version?: readonly string[];
   /** Options of a test that suit this database, such as { nodes: 3 }. Those of the test have precedence. */

@@ -1,10 +1,13 @@
 /** Makes the definitions of nodes final: translates the Compose file, applies settings, and finds mistakes. */
 
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import querystring from "node:querystring";
+import { parseEnv } from "node:util";
 import { errorMessage, invalidValue } from "../../checker/base/text.js";
+import { isFolder, isOpen } from "../../nemesis/host/file-boundary.js";
 import type { NodeSpec } from "../cluster/launch.js";
-import { addSecrets } from "../core/secrets.js";
+import { addSecrets, declareSecrets, showValues } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
 import type { DatabaseDefinition } from "./definition.js";
 import {
@@ -16,6 +19,7 @@ import {
   resolveNode,
 } from "../cluster/node-definition.js";
 import { translateCompose } from "./compose/compose.js";
+import type { HttpTemplate } from "./http/http-template.js";
 
 type Variables = { readonly [name: string]: string };
 
@@ -42,6 +46,11 @@ export function expandDefinition(
     ...Object.fromEntries(Object.entries(declared).map(([name, value]) => [name, String(value)])),
     ...given,
   };
+  declareSecrets(written.secrets ?? []);
+  for (const values of [settings, process.env]) addSecrets(values, "named");
+  // The nodes may read it themselves.
+  const dotEnv = resolve(cwd, ".env");
+  if (isOpen(dotEnv) && !isFolder(dotEnv)) addSecrets(parseEnv(readFileSync(dotEnv, "utf8")), "any");
   const used = new Set<string>();
   const filled = mapTexts(rest, (text) =>
     text.replace(/(?<![\\$])\{([\w-]+)\}/g, (whole, name: string) => {
@@ -55,8 +64,13 @@ export function expandDefinition(
   const { definition = filled, variables = {}, imageVariables = [], notes = [] } = translated?.value ?? {};
   const parts = [definition, ...Object.values(definition.nodes ?? {})];
   const envs = parts.map(({ start }) => (typeof start === "object" ? start.env : undefined));
-  const headers = [definition.http?.read.headers, definition.http?.write.headers];
-  for (const texts of [settings, variables, ...envs, ...headers]) addSecrets(texts ?? {});
+  const hostNames = Object.entries(definition.nodes ?? {}).flatMap(([name, node]) => [name, ...(node.hostNames ?? [])]);
+  showValues([definition.name, ...hostNames, ...Object.values(settings)]);
+  const client = typeof definition.client === "object" ? definition.client.env : undefined;
+  const builds = Object.values(definition.nodes ?? {}).map(({ container }) => container?.build?.args);
+  for (const texts of [variables, ...envs, ...builds, client]) addSecrets(texts ?? {});
+  for (const [name, value] of listLiterals(definition))
+    addSecrets({ [name]: value }, /^\d+$/.test(value) ? "unusual" : "any");
   const inEnv = envs.flatMap((env) => Object.keys(env ?? {}));
   const open = Object.entries(settings).filter(([name]) => !used.has(name) && !Object.hasOwn(variables, name));
   const known = [...new Set([...Object.keys({ ...declared, ...variables }), ...inEnv, ...imageVariables])];
@@ -84,7 +98,7 @@ export function expandDefinition(
     ([name, node]) => [name, locateFiles(setVariables(node, typeof node.start === "function"), cwd)] as const,
   );
   // Other variables may be secrets with unusual names.
-  const numbers = Object.entries(variables).filter(([, text]) => /^(?:-?[\d.]{1,9}|true|false)$/.test(text));
+  const numbers = Object.entries(variables).filter(([, text]) => /^(?:-?[\d.]{1,5}|true|false)$/.test(text));
   const [routers, replicas] = [listNodes(definition, "router"), listNodes(definition, "replica")];
   const value: DatabaseDefinition = {
     ...(routers.length > 0 && { clientNodes: routers }),
@@ -96,6 +110,23 @@ export function expandDefinition(
   };
   return { ok: true, value: { definition: value, settings: { ...Object.fromEntries(numbers), ...settings } } };
 }
+
+/** The headers of request templates, and the fields of their queries and bodies that have no placeholder. */
+function listLiterals({ http, ready }: DatabaseDefinition): readonly (readonly [name: string, value: string])[] {
+  const { greet, ...requests } = http ?? {};
+  const all = Object.values<HttpTemplate["read"] | undefined>(requests).flatMap((request) => request ?? []);
+  const texts = [greet, typeof ready === "object" ? ready.http : "", ...all.flatMap(({ path, body }) => [path, body])];
+  const fields = [...texts.join("\n").matchAll(FIELD)].map(
+    ([, inJson, text, inForm, encoded]) => [inJson ?? inForm!, text ?? encoded!] as const,
+  );
+  const decoded = fields.map(([name, value]) => [name, querystring.unescape(value)] as const);
+  return [...all.flatMap(({ headers = {} }) => Object.entries(headers)), ...fields, ...decoded].filter(
+    ([, value]) => !/\{\w+\}/.test(value),
+  );
+}
+
+/** "name": "value" or name=value. */
+const FIELD = /"([^"]+)"\s*:\s*"?((?<=")(?:[^"\\]|\\.)*|\d+)|([\w.-]+)=([^&\s"]+)/g;
 
 function locateFiles(node: NodeDefinition, cwd: string): NodeDefinition {
   if (node.container === undefined) return node;

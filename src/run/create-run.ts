@@ -15,7 +15,7 @@ import {
 import { join, relative } from "node:path";
 import type { RecordedMessage } from "../core/message.js";
 import { quoteArgument } from "../core/quote-argument.js";
-import { hideSecrets } from "../core/secrets.js";
+import { hideInCommand, hideInJson } from "../core/secrets.js";
 import type { FaultSchedule, RunConfig } from "../core/test-spec.js";
 import { RUN_FILES } from "./files.js";
 
@@ -48,10 +48,11 @@ export function createRun(
     const command = config.command.endsWith(" --like")
       ? `${config.command} ${quoteArgument(relative(".", dir))}`
       : config.command;
-    const full: RunConfig = { ...config, command: hideSecrets(command), id: unique };
+    const full: RunConfig = { ...config, command: hideInCommand(command), id: unique };
     try {
-      writeJson(join(dir, RUN_FILES.config), full);
-      writeJson(join(dir, RUN_FILES.faults), schedule);
+      // Apart from the command and the settings, which are hidden already, they have only what kvtest has chosen.
+      writeFileAtomically(join(dir, RUN_FILES.config), formatJson(full));
+      writeFileAtomically(join(dir, RUN_FILES.faults), formatJson(schedule));
     } catch (error) {
       rmSync(dir, { recursive: true, force: true });
       throw error;
@@ -81,8 +82,11 @@ export function writeFileAtomically(file: string, text: string | Iterable<string
   }
 }
 
+const formatJson = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
+
+/** Without secrets. */
 export const writeJson = (file: string, value: unknown): void =>
-  writeFileAtomically(file, `${JSON.stringify(value, null, 2)}\n`);
+  writeFileAtomically(file, formatJson(hideInJson(value)));
 
 export const writeMessages = (dir: string, messages: readonly RecordedMessage[]): void =>
   writeFileAtomically(

@@ -11,6 +11,7 @@ import { lineOf } from "../../checker/history/write.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import type { Invocation } from "../workload/generator.js";
 import type { Completion } from "../core/client.js";
+import { hideInJson, hideValues } from "../core/secrets.js";
 import type { RunEventValues } from "../../checker/run/run-record.js";
 
 const FLUSH_BYTES = 64 * 1024;
@@ -173,9 +174,17 @@ export class HistoryWriter {
     if (this.#closed) throw new Error("the history writer is closed");
     if (event.process !== "nemesis") this.counts[event.type]++;
     else if (event.f !== "unsent") this.epoch++;
-    if (this.#fd !== null) this.#write(`${lineOf(event)}\n`);
+    if (this.#fd !== null) this.#write(`${formatLine(event)}\n`);
     for (const listener of this.#listeners) listener(event);
   }
+}
+
+/** Without secrets. Most events have only numbers, and take the quick way. */
+function formatLine(event: HistoryEvent): string {
+  const isPlain = event.process !== "nemesis" && event.error === undefined;
+  const line = lineOf(event);
+  if (isPlain && (typeof event.value === "number" || event.value === null || hideValues(line) === line)) return line;
+  return lineOf(hideInJson(event));
 }
 
 const withExtras = (event: OpEvent, { error, siblings }: Completion): OpEvent => ({

@@ -7,6 +7,7 @@ import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { Verdict } from "../../checker/verdict.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunObserver } from "../core/observer.js";
+import { hideValues } from "../core/secrets.js";
 import { type FaultSchedule, type RunConfig, isRegister } from "../core/test-spec.js";
 import { describeSubject } from "../report/describe.js";
 import { chooseMessageFormat } from "../report/message-format.js";
@@ -73,10 +74,11 @@ export async function judgeRun(
     knownVerdicts: decided,
   });
   const input = { config, schedule, history: read.history, verdict, title: config.id };
-  const keptMessages =
+  const keptMessages = (
     options.messages === "all"
       ? messages
-      : selectMessages(describeViolations({ ...input, messages }).map(proofOf), messages, chooseMessageFormat(config));
+      : selectMessages(describeViolations({ ...input, messages }).map(proofOf), messages, chooseMessageFormat(config))
+  ).map((message) => ({ ...message, text: hideValues(message.text) }));
   // From the kept messages only, so that `kvtest report` creates the same page later.
   const violations = describeViolations({ ...input, messages: keptMessages });
   const logs = readNodeLogs(dir, config);
@@ -116,6 +118,8 @@ export async function judgeRun(
     try {
       await write();
     } catch (error) {
+      // A pass that leaves no evidence is none.
+      if (name === RUN_FILES.verdict && verdict.status === "valid") throw error;
       options.observer.warning(`${join(dir, name)} was not written: ${errorMessage(error)}`);
     }
   }

@@ -9,6 +9,7 @@ import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statS
 import { dirname, join } from "node:path";
 import * as z from "zod";
 import { parseJson } from "../../../checker/base/json.js";
+import { hideInJson } from "../../core/secrets.js";
 import { programStateSchema } from "./program-state.js";
 import { exercised, violation } from "./run-outcome.js";
 
@@ -177,7 +178,7 @@ export function openShardFile(file: string): (line: Line) => void {
   if (length < bytes.length) truncateSync(file, length);
   let { sum } = splitLine(bytes.toString("utf8", 0, length).split("\n").at(-2) ?? "");
   return (line) => {
-    const json = JSON.stringify(line);
+    const json = JSON.stringify(hideInJson(line));
     sum = checksum(sum, json);
     appendFileSync(file, `${json.slice(0, -1)},"sum":"${sum}"}\n`);
   };

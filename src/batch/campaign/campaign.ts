@@ -6,6 +6,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { PlannedTest } from "../../config/plan.js";
+import { hideInJson } from "../../core/secrets.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
 import {
   type CampaignBudget,
@@ -83,7 +84,7 @@ export async function runShard(
   const earlier = existsSync(file) ? readShardFile(file) : null;
   if (earlier !== null) {
     if ("problem" in earlier) return earlier;
-    const difference = findDifference(earlier.header, complete);
+    const difference = findDifference(earlier.header, hideInJson(complete));
     if (difference !== null) return { problem: `${file} belongs to another campaign: ${difference}` };
     if (earlier.damaged.length > 0) return { problem: `${file}: line ${earlier.damaged[0]} is damaged` };
   }

@@ -8,6 +8,7 @@ import { requirePlan, withOptions } from "../../config/plan.js";
 import { runTest } from "../../config/run-test.js";
 import type { SuiteTest } from "../../config/suite.js";
 import type { RunObserver } from "../../core/observer.js";
+import { hideInCommand, hideSecrets } from "../../core/secrets.js";
 import { UsageError } from "../../core/usage-error.js";
 
 /** unknown: inconclusive, and the suite does not accept that as passed. */
@@ -107,7 +108,7 @@ async function runAttempt({ test, isRecorded, earlier }: AttemptInput, options: 
   // A retry uses another seed unless the suite sets one, since the same operations would likely be inconclusive again.
   const seed = (test.planned.test.seed + (test.isSeeded ? 0 : earlier)) % 2 ** 32;
   const took = (): number => Math.round(performance.now() - began);
-  const command = options.command(test, seed);
+  const command = hideInCommand(options.command(test, seed));
   try {
     const planned = isRecorded ? test.planned : requirePlan(withOptions(test.planned.loaded, { seed }));
     const { file, out, signal, runObserver: observer } = options;
@@ -128,7 +129,7 @@ async function runAttempt({ test, isRecorded, earlier }: AttemptInput, options: 
     // Such as a definition that does not fit its store.
     if (error instanceof UsageError) throw error;
     // For example, the database did not start. That refutes no claim, and no policy accepts it. The remaining tests still run.
-    const because = `the run failed: ${errorMessage(error)}`;
+    const because = hideSecrets(`the run failed: ${errorMessage(error)}`);
     return { dir: null, seed, command, verdict: "unknown", outcome: "unknown", because, tookMs: took() };
   }
 }

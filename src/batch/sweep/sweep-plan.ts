@@ -8,6 +8,7 @@ import { join } from "node:path";
 import * as z from "zod";
 import { parseJson } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
+import { hideInJson } from "../../core/secrets.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { formatRunId, writeJson } from "../../run/create-run.js";
 import { type Setting, formatArguments } from "./settings.js";
@@ -147,7 +148,7 @@ export const isClosedLoop = ({ fixed }: Pick<SweepPlan, "fixed">): boolean => fi
 const taskId = ({ setting, repeat }: SweepTask): string => `${setting} ${repeat}`;
 
 export const appendFinished = (dir: string, one: FinishedTask): void =>
-  appendFileSync(join(dir, SWEEP_FILES.done), `${JSON.stringify(one)}\n`);
+  appendFileSync(join(dir, SWEEP_FILES.done), `${JSON.stringify(hideInJson(one))}\n`);
 
 /**
  * The runs without a result, including failed ones. Repetitions are the outer loop, so that an interrupted sweep

@@ -178,7 +178,10 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
     });
     return { ...cached, notes: [...[...sources.values()].flatMap(({ notes }) => notes), ...cached.notes] };
   };
-  return buildStage(stage);
+  return buildStage(stage).catch((error: unknown) => {
+    // From a pattern of COPY.
+    throw error instanceof SyntaxError ? new ProgramError(`${file}: ${error.message}`) : error;
+  });
 }
 
 /** `create` fills the layer and resolves with the notes. */

@@ -37,11 +37,20 @@ export function listProgramTrees(more: readonly string[]): readonly string[] {
   const inHome = (name: string): string => join(homedir(), name);
   // The interpreter of a virtual environment is a link, and so are the programs of pipx and uv.
   const local = inHome(".local/bin");
-  const links = [findExecutable("python3") ?? [], isFolder(local) ? fs.readdirSync(local).map((one) => join(local, one)) : []];
-  const linked = links.flat().filter(fs.existsSync).map((link) => dirname(fs.realpathSync(link)));
-  const isPrivate = (folder: string): boolean => isWithin(homedir(), folder) || MIXED_FOLDERS.map(inHome).includes(folder);
+  const links = [
+    findExecutable("python3") ?? [],
+    isFolder(local) ? fs.readdirSync(local).map((one) => join(local, one)) : [],
+  ];
+  const linked = links
+    .flat()
+    .filter(fs.existsSync)
+    .map((link) => dirname(fs.realpathSync(link)));
+  const isPrivate = (folder: string): boolean =>
+    isWithin(homedir(), folder) || MIXED_FOLDERS.map(inHome).includes(folder);
   const around = [...searched, ...linked]
-    .map((folder) => (/^(?:\.?bin|shims)$/.test(basename(folder)) && !isPrivate(dirname(folder)) ? dirname(folder) : folder))
+    .map((folder) =>
+      /^(?:\.?bin|shims)$/.test(basename(folder)) && !isPrivate(dirname(folder)) ? dirname(folder) : folder,
+    )
     .filter((folder) => !isPrivate(folder));
   const existing = [...SYSTEM_TREES, ...HOME_TREES.map(inHome), ...around, ...more, "/etc/resolv.conf"].filter(isOpen);
   const all = [...new Set(existing.flatMap((path) => [path.replace(/\/+$/, ""), fs.realpathSync(path)]))];

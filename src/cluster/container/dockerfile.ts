@@ -59,7 +59,9 @@ export function readDockerfile(build: Build): Stage {
   const globalArgs: Record<string, string> = {};
   let [args, names]: [Record<string, string>, readonly string[]] = [globalArgs, []];
   let count = 0;
-  for (const instruction of DockerfileParser.parse(readFileSync(file, "utf8")).getInstructions()) {
+  const content = readFileSync(file, "utf8");
+  if (/\0|\\u0000/.test(content)) throw new Error(`${file} has a null byte (expected text)`);
+  for (const instruction of DockerfileParser.parse(content).getInstructions()) {
     const stage = stages.get(names[0] ?? "");
     const variables = { ...args, ...stage?.env };
     const expand = (text: string): string =>
@@ -150,7 +152,10 @@ function applyInstruction(stage: Stage, instruction: Instruction, { stages, vari
 
 /** `texts`: such as 80, 80/tcp and 53/udp. */
 export const readTcpPorts = (texts: readonly string[]): readonly number[] =>
-  texts.filter((text) => /^\d+(?:-\d+)?(?:\/tcp)?$/.test(text)).map((text) => Number.parseInt(text, 10));
+  texts
+    .filter((text) => /^\d+(?:-\d+)?(?:\/tcp)?$/.test(text))
+    .map((text) => Number.parseInt(text, 10))
+    .filter((port) => port > 0 && port < 2 ** 16);
 
 /** Null: the text is in shell form. */
 function readList(text: string): readonly string[] | null {

@@ -8,6 +8,8 @@ import { parse } from "yaml";
 import * as z from "zod";
 import { isObject } from "../../../checker/base/json.js";
 import { expandVariables } from "../../cluster/container/variables.js";
+import { addSecrets } from "../../core/secrets.js";
+import { NAMED_NODES_MAX } from "../../core/test-spec.js";
 
 type Variables = { readonly [name: string]: string };
 type LookUp = (name: string) => string | undefined;
@@ -115,9 +117,11 @@ function readEnvFile(file: string, isRequired: boolean): Variables {
   for (const [name, text] of Object.entries(parseEnv(readFileSync(file, "utf8")))) values[name] = String(text);
   const lookUp: LookUp = (name) => values[name] ?? process.env[name];
   // Only in braces, because passwords contain dollar signs.
-  return Object.fromEntries(
+  const expanded = Object.fromEntries(
     Object.entries(values).map(([name, text]) => [name, text.includes("${") ? expandVariables(text, lookUp) : text]),
   );
+  addSecrets(expanded, "any");
+  return expanded;
 }
 
 /** `lookUp`: for a variable that a service names without a value. */
@@ -127,6 +131,7 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
   const texts = z.array(text);
   const words = z.union([text, texts], "expected text or a list");
   const count = z.coerce.number().int().min(0);
+  const instances = count.max(NAMED_NODES_MAX);
   const variables = z.preprocess(toPairs, z.record(text, text.nullable()).nullish()).transform((pairs): Variables => {
     const all = Object.entries(pairs ?? {}).map(([name, value]) => [name, value ?? lookUp(name)] as const);
     return Object.fromEntries(all.flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])));
@@ -206,10 +211,10 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
           addresses: Object.values(all).flatMap((one) => one?.ipv4_address ?? []),
         })),
       profiles: texts.optional(),
-      scale: count.optional(),
+      scale: instances.optional(),
       deploy: z
         .looseObject({
-          replicas: count.optional(),
+          replicas: instances.optional(),
           restart_policy: z.object({ condition: text.optional() }).optional(),
         })
         .optional(),

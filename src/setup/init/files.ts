@@ -117,4 +117,6 @@ jobs:
           path: |
             kvtest.xml
             runs/
+            !runs/**/data
+            !runs/**/hardware
 `;
