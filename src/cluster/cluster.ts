@@ -228,7 +228,7 @@ export class Cluster implements TestCluster {
 
   readonly time = REAL_TIME;
 
-  readonly inspectFiles = (keyPrefix: string) => this.#program.files?.inspect(keyPrefix);
+  readonly inspectFiles = () => this.#program.files?.inspect();
 
   /** A stream to the node. `from`: the node whose links it takes. Default: the links of the clients. */
   connect(node: string, from?: string): Duplex {
@@ -361,6 +361,8 @@ export class Cluster implements TestCluster {
 
   async #stop(): Promise<void> {
     const killed = await Promise.allSettled(this.#all.map((node) => node.stop()));
+    // Earlier files may be why the nodes did not start.
+    this.inspectFiles();
     const hardware = await Promise.allSettled(this.#all.map((node) => node.hardware.close()));
     const logs = await Promise.allSettled(this.#hosts.map((host) => host.saveLogs(this.#dir)));
     const results = [...killed, ...hardware, ...logs, ...(await Promise.allSettled([this.#network.close()]))];

@@ -26,6 +26,10 @@ export interface NodeFilesOptions {
   readonly project: string;
   /** Files and folders that nodes do not see, relative to their working directory. */
   readonly hide?: readonly string[];
+  /** All keys of the test begin with it. Default: shared files cannot be recognised. */
+  readonly keyPrefix?: string;
+  /** Told if the nodes have no boundary, or started with earlier files. */
+  readonly warn: (text: string) => void;
 }
 
 let isAnnounced = false;
@@ -40,7 +44,9 @@ export class NodeFiles {
   readonly #options: NodeFilesOptions;
   /** Why the nodes have no boundary; null: they have one. */
   readonly obstacle: string | null;
-  readonly #startedMs = Date.now();
+  /** File systems have a coarser clock. */
+  readonly #startedMs = Date.now() - 2000;
+  #findings: FileFindings | null = null;
   /** By node: its latest start. */
   readonly #launches = new Map<string, LaunchCommand & { readonly boundary?: FileBoundary }>();
 
@@ -49,15 +55,15 @@ export class NodeFiles {
     this.obstacle = obstacle;
   }
 
-  /** Tries a boundary, because that depends on the kernel and on the file systems. `warn` is called if there is none. */
-  static async open(given: NodeFilesOptions, warn: (text: string) => void): Promise<NodeFiles> {
+  /** Tries a boundary, because that depends on the kernel and on the file systems. */
+  static async open(given: NodeFilesOptions): Promise<NodeFiles> {
     mkdirSync(join(given.dir, "data"), { recursive: true });
     const options = { ...given, dir: realpathSync(given.dir), project: resolveLinks(given.project) };
     const bounded = new NodeFiles(options, null);
     const obstacle = await explainNoSandbox(() => ({ boundary: bounded.confine(PROBE, { command: "true" }).boundary }));
     rmSync(join(options.dir, "data", PROBE), { recursive: true, force: true });
     if (obstacle === null) return bounded;
-    if (!isAnnounced) warn(`no file boundary (${obstacle}), so ${announceNoBoundary()}`);
+    if (!isAnnounced) given.warn(`no file boundary (${obstacle}), so ${announceNoBoundary()}`);
     return new NodeFiles(options, obstacle);
   }
 
@@ -96,32 +102,42 @@ export class NodeFiles {
     return { ...launch, boundary };
   }
 
-  /** Call it at the end of the run. `keyPrefix`: all keys of the test begin with it. */
-  inspect(keyPrefix: string): FileFindings {
-    const { dir, project } = this.#options;
-    const launches = [...this.#launches].filter(([node]) => node !== PROBE);
-    const earlier = launches.flatMap(([, { boundary }]) => (boundary ? listEarlierFiles(boundary, project) : []));
-    const unbounded = launches.filter(([, { boundary }]) => boundary === undefined);
-    const isOfOneNode = (path: string): boolean =>
-      unbounded.filter(([node]) => new RegExp(`(?<![a-z\\d])${node}(?!\\d)`).test(relative(project, path))).length ===
-      1;
+  /** Call it when the nodes have done their work, or have failed. Later calls give the same result. */
+  inspect(): FileFindings {
+    if (this.#findings !== null) return this.#findings;
+    const { project, warn } = this.#options;
+    const shorten = (paths: readonly string[]) => [...new Set(paths)].toSorted().slice(0, FILES_MAX);
+    const boundaries = [...this.#launches].flatMap(([node, { boundary }]) => (node === PROBE ? [] : (boundary ?? [])));
+    const earlier = shorten(boundaries.flatMap((boundary) => listEarlierFiles(boundary, project)));
+    if (earlier.length > 0)
+      warn(
+        `nodes started with files from before the run: ${earlier.join(", ")} (to start without them, list them or their folder in "hide" of the definition)`,
+      );
+    return (this.#findings = { earlier, shared: shorten(this.#listSharedFiles()) });
+  }
+
+  /** Without a boundary: the files with keys of the test that are not named after one node, where the nodes may have written. */
+  #listSharedFiles(): readonly string[] {
+    const { dir, project, keyPrefix } = this.#options;
+    if (this.obstacle === null || keyPrefix === undefined || this.#launches.size < 2) return [];
+    const names = [...this.#launches.keys()].map((node) => new RegExp(`(?<![a-z\\d])${node}(?!\\d)`));
+    const isOfOneNode = (path: string): boolean => names.filter((name) => name.test(path)).length === 1;
     const hasKeys = (path: string): boolean =>
       statSync(path).mtimeMs >= this.#startedMs && (path.includes(keyPrefix) || findAll(path, keyPrefix).length > 0);
-    const folders = unbounded.flatMap(([, { cwd = project, args = [], env = {} }]) => [
-      project,
-      resolve(cwd),
-      ...[...args, ...Object.values(env)].map((word) => resolve(cwd, word.replace(/^-[\w-]+=/, ""))),
-    ]);
-    const shared = [...new Set(unbounded.length > 1 ? folders : [])]
-      .filter((path) => path === project || !isWithin(project, path))
-      .flatMap((path) => listFiles(path, (folder) => !isWithin(realpathSync(folder), dir)))
-      .filter((path) => !isOfOneNode(path) && attempt(() => hasKeys(path), false));
-    const shorten = (paths: readonly string[]) => [...new Set(paths)].toSorted().slice(0, FILES_MAX);
-    return { earlier: shorten(earlier), shared: shorten(shared.map((path) => relative(project, path))) };
+    const places = [...this.#launches.values()].flatMap(({ cwd = project, args = [], env = {} }) =>
+      [".", ...args, ...Object.values(env)].map((word) => resolveLinks(resolve(cwd, word.replace(/^-[\w-]+=/, "")))),
+    );
+    let folders = 0;
+    return [...new Set(places)]
+      .flatMap((path) => listFiles(path, (folder) => !isWithin(folder, dir) && folders++ < FOLDERS_MAX))
+      .filter((path) => !isOfOneNode(relative(project, path)) && attempt(() => hasKeys(path), false))
+      .map((path) => relative(project, path));
   }
 }
 
 const FILES_MAX = 20;
+/** The project may be a whole home folder. */
+const FOLDERS_MAX = 5000;
 /** What interpreters and build tools write by themselves. */
 const CACHE = /^(?:__pycache__|node_modules|target|\.(?:cache|npm|git))$/;
 

@@ -26,7 +26,7 @@ export interface TestCluster {
   /** Starts the nodes that are down. Resolves with those that stay down. */
   restartNodes?(signal: AbortSignal): Promise<readonly string[]>;
   /** What the nodes did with files besides their own. Absent: they have none. */
-  inspectFiles?(keyPrefix: string): FileFindings | undefined;
+  inspectFiles?(): FileFindings | undefined;
   /** The messages that the links recorded. Absent: they do not record any. */
   readonly messageLog?: Pick<Links, "messages">;
   /** Advances the virtual clock until the work is done. Absent: the clock is real. */

@@ -19,7 +19,7 @@ interface ExternalClusterOptions extends ClusterOptions {
   readonly seed: number;
   /** Damage prefers the parts of files that contain it. */
   readonly keyPrefix?: string;
-  /** Told if the nodes have no file boundary. */
+  /** Told what is wrong with the files of the nodes. */
   readonly warn?: (text: string) => void;
 }
 
@@ -31,7 +31,7 @@ export async function startExternalCluster(given: ExternalClusterOptions): Promi
     cluster?.nodes.map(({ name }) => ({ name, ...(cluster?.directAddressOf(name) ?? UNKNOWN_ADDRESS) }));
   const { database, cwd, dir, seed, keyPrefix, faults = [], warn = () => undefined } = options;
   const files =
-    options.hosts === undefined ? await NodeFiles.open({ dir, project: cwd, hide: database.hide }, warn) : undefined;
+    options.hosts === undefined ? await NodeFiles.open({ dir, project: cwd, hide: database.hide, keyPrefix, warn }) : undefined;
   const hosts = listHosts(options);
   const program = createExternalProgram({
     files,

@@ -236,7 +236,7 @@ export class MaelstromCluster implements TestCluster {
     this.#clients.clear();
   }
 
-  readonly inspectFiles = (keyPrefix: string) => this.#options.files.inspect(keyPrefix);
+  readonly inspectFiles = () => this.#options.files.inspect();
 
   /** Kills all nodes synchronously. For a second Ctrl-C and for crashes of kvtest. */
   killNow(): void {

@@ -119,7 +119,7 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
             program,
             faultKinds: new Set(faults.map(({ f }) => f)),
             dir,
-            files: await NodeFiles.open({ dir, project: "." }, runObserver.warning),
+            files: await NodeFiles.open({ dir, project: ".", warn: runObserver.warning }),
             journal,
             setup: workload.setup?.({ ...settings, ...test }) ?? null,
             observer: observer ?? { problem: (problem) => runObserver.warning(formatProblem(problem)) },

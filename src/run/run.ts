@@ -151,12 +151,8 @@ async function record(
     const control = { journal, signal, endMainPhase: endMainPhase.signal, observer };
     const phases = runPhases({ ...runnable, cluster, clients, exits, data, history, ...control });
     await (cluster.drive?.(phases) ?? phases);
-    const { earlier = [], shared = [] } = cluster.inspectFiles?.(config.database.keyPrefix ?? OWN_PREFIX) ?? {};
+    const { earlier = [], shared = [] } = cluster.inspectFiles?.() ?? {};
     if (earlier.length + shared.length > 0) history.record("files", { earlier, shared });
-    if (earlier.length > 0)
-      observer.warning(
-        `nodes started with files from before the run: ${earlier.join(", ")} (to start without them, list them or their folder in "hide" of the definition)`,
-      );
   } finally {
     clearInterval(progress);
     stopActivity?.();

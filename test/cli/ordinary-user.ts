@@ -24,11 +24,11 @@ const DENY = [
 export function kvtestAsUser(
   args: readonly string[],
   dir: string,
-  { deniesNamespaces = false, main = program } = {},
+  { deniesNamespaces = false, main = program, env: variables = [] as readonly string[] } = {},
 ): RunningCommand & { readonly pid: number } {
   const asUser = prepareWithoutRoot(dir, repoRoot);
   chmodSync(dir, 0o755);
-  const env = ["env", "-i", "-C", dir, `HOME=${dir}`, `PATH=${dirname(process.execPath)}:/usr/bin:/bin`];
+  const env = ["env", "-i", "-C", dir, `HOME=${dir}`, `PATH=${dirname(process.execPath)}:/usr/bin:/bin`, ...variables];
   const [command, ...words] = [...asUser, ...env, ...(deniesNamespaces ? DENY : []), process.execPath, main, ...args];
   // As in `kvtest`.
   return execa(command!, words, { reject: false, cwd: repoRoot }) as unknown as ReturnType<typeof kvtestAsUser>;

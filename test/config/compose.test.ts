@@ -284,6 +284,15 @@ test.each([
   expect(problems).toEqual([expect.stringContaining(`c.yaml: invalid name of a service or host: ${name} (expected`)]);
 });
 
+test.each([
+  ["ports: [99999]", "nodes.n1.port"],
+  ['environment: { A: "a\\0b" }', "without a null byte"],
+  ["deploy: { replicas: 1000000000 }", "services.n1.deploy.replicas"],
+])("a service with %s is refused", (keys, problem) => {
+  const cwd = createFolder({ "c.yaml": `services: { n1: { image: redis, ${keys} } }` });
+  expect(plan({ compose: "c.yaml" }, {}, cwd).problems.join()).toContain(problem);
+});
+
 test("the path of a volume stays inside of its container", () => {
   const container = { image: "redis", volumes: { "/../../documents": null } };
   expect(plan({ nodes: { n1: { container } } })).toHaveProperty("definition.nodes.n1.container.volumes", {

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { repeatCommand } from "../../src/cli/run-command.js";
-import { hideSecrets } from "../../src/core/secrets.js";
+import { addSecrets, hideInCommand, hideInJson, hideSecrets } from "../../src/core/secrets.js";
 
 test.each([
   ["connect postgres://ann:s3/cr:et@db:5432/x failed", "connect postgres://ann:***@db:5432/x failed"],
@@ -20,4 +20,19 @@ test("the command that repeats a run leaves out the commands for nodes", () => {
   expect(
     repeatCommand(["--node-command", "kill=redis-cli -a s3cret shutdown", "--node-command=start=up s3cret"], 1),
   ).toBe("npx kvtest run --node-command 'kill=***' '--node-command=start=***' --seed 1");
+});
+
+test.each([
+  ["run --set API_TOKEN=x,W=2 --seed 1", "run --set 'API_TOKEN=***,W=2' --seed 1"],
+  [String.raw`run --set 'PASSWORD=it'\''s mine'`, "run --set 'PASSWORD=***'"],
+  ["run --endpoints ann:pw@db:1 --faults 'at 1s kill n1'", "run --endpoints 'ann:***@db:1' --faults 'at 1s kill n1'"],
+])("a command stays a command without its secrets: %s", (command, hidden) => {
+  expect(hideInCommand(command)).toBe(hidden);
+});
+
+test("a variable is hidden in every form, unless it is a path, an address or an ordinary word", () => {
+  const ordinary = { A: "/opt/kv:/usr/bin", B: "n1=10.0.0.1:80,http://n2:80", C: "production", D: "60000" };
+  addSecrets({ ...ordinary, E: 'a "b"/c+d' });
+  const texts = ['a "b"/c+d', String.raw`a \"b\"/c+d`, "a%20%22b%22%2Fc%2Bd"];
+  expect(hideInJson({ ordinary, texts })).toEqual({ ordinary, texts: ["***", "***", "***"] });
 });

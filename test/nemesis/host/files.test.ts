@@ -1,4 +1,5 @@
 import {
+  linkSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -93,4 +94,27 @@ test("files behind a link are not the node's own: they are neither listed nor wi
   expect([listOwnFiles(at("data")), listOwnFiles(at("linked-data"))]).toEqual([[at("data/wal/log")], []]);
   expect([wipeFolder(at("data")), wipeFolder(at("linked-data"))]).toEqual([3, 0]);
   expect([readdirSync(at("data")), readFileSync(at("project/settings"), "utf8")]).toEqual([[], "precious"]);
+});
+
+test("a file with a second name is not damaged, and nothing is restored through a link", async () => {
+  const dir = mkdtempSync(join(tmpdir(), "kvtest-test-"));
+  const at = (path: string): string => join(dir, path);
+  for (const folder of ["project", "data"]) mkdirSync(at(folder));
+  writeFileSync(at("project/log"), "precious");
+  linkSync(at("project/log"), at("data/linked"));
+  const flip = () =>
+    damageFiles({ kind: "flip" }, { files: () => listOwnFiles(at("data")), copies: at("copies"), draw: () => 0 });
+  expect(flip().description).toBe(null);
+  writeFileSync(at("data/log"), "own");
+  const { restore } = flip();
+  for (const [link, from, name] of [
+    [linkSync, "project/log", "data/log"],
+    [symlinkSync, "project/log", "data/log"],
+    [symlinkSync, "project", "data"],
+  ] as const) {
+    rmSync(at(name), { recursive: true });
+    link(at(from), at(name));
+    await expect(restore()).rejects.toThrow("is a link or behind one");
+  }
+  expect(readFileSync(at("project/log"), "utf8")).toBe("precious");
 });
