@@ -13,8 +13,8 @@ import { findExecutable, runSystemTool } from "./run-program.js";
 export interface DataDisk {
   /** Writes everything to the disk. */
   sync(): Promise<void>;
-  /** No program may use the directory. Resolves with a description of the loss. */
-  cutPower(): Promise<string>;
+  /** No program may use the directory. `release` ends other mounts of it. Resolves with a description of the loss. */
+  cutPower(release?: () => Promise<void>): Promise<string>;
   /** Unmounts the file system, which deletes its contents. */
   close(): Promise<void>;
 }
@@ -64,9 +64,10 @@ export async function openDataDisk(path: string): Promise<DataDisk> {
   rmdirSync(join(path, "lost+found"));
   return {
     sync: async () => void (await runSystemTool("sync", ["-f", path])),
-    async cutPower() {
+    async cutPower(release) {
       const before = describeFiles(path);
       await runSystemTool("perl", ["-e", SHUT_DOWN, path]);
+      await release?.();
       await runSystemTool("umount", [path]);
       // Removing a mount point unmounts it in the namespaces of the other nodes too.
       rmdirSync(path);

@@ -10,6 +10,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
+import type { FileHandle } from "node:fs/promises";
 import { basename, dirname, join, relative } from "node:path";
 import { listUserOptions, USER_ID } from "./privileges.js";
 import { findExecutable } from "./run-program.js";
@@ -23,6 +24,8 @@ export interface FileBoundary {
   readonly mounts: readonly Mount[];
   /** The working directory inside. */
   readonly cwd: string;
+  /** Nothing is synced, which saves time if the files do not matter. The folder can then be used only once. Default: false. */
+  readonly isVolatile?: boolean;
   /** mapped: the program sees itself as `USER_ID`. changed: it is that user, which needs root. Default: the current user. */
   readonly user?: "mapped" | "changed";
 }
@@ -56,12 +59,12 @@ mount -n -t tmpfs kvtest table
 printf '%s\\n' "$table" >table/fstab
 mount -n --no-canonicalize --all --fstab table/fstab ||
   { echo "kvtest: cannot keep files in $folder (expected Linux 5.13 and a local file system that is no overlay)" >&2; exit 1; }
-for name in */work/work; do [ ! -d "$name" ] || chmod 700 "$name"; done
+chmod -R u+rwX -- */work 2>/dev/null || true
 exec unshare --root="$folder/root" "$@"`;
 
 /** Prepares the folder, and returns the words that run the rest of a command inside. The process number stays the same. */
 export function enterBoundary(boundary: FileBoundary): readonly string[] {
-  const { layers, cwd, user } = boundary;
+  const { layers, cwd, user, isVolatile = false } = boundary;
   fs.mkdirSync(boundary.folder, { recursive: true });
   const folder = fs.realpathSync(boundary.folder);
   const [files, root] = [join(folder, "files"), join(folder, "root")];
@@ -80,7 +83,7 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
       return `${id}/${i}`;
     });
     const options = `userxattr,index=off,nosuid,nodev,lowerdir=${links.join(":")},upperdir=${upper},workdir=${id}/work`;
-    table.push(["kvtest", join(root, path), "overlay", options]);
+    table.push(["kvtest", join(root, path), "overlay", isVolatile ? `volatile,${options}` : options]);
   };
   // Mount points are made in `files`, where they replace the links of an image and those of an earlier start.
   const add = ({ kind, path, from = path }: Mount): void => {
@@ -137,6 +140,13 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     ...[folder, ...writable.filter((path) => !isWithin(path, folder)), "--", ...ids[user ?? "same"], `--wd=${cwd}`],
   ];
 }
+
+/**
+ * Keeps the mounts of a process after its end, until the result is closed. Unmounting an overlay syncs the whole file system, which
+ * would delay a kill, and leave nothing for a power failure to lose. Null: the process has ended.
+ */
+export const keepMounts = (pid: number): Promise<FileHandle | null> =>
+  fs.promises.open(`/proc/${pid}/ns/mnt`).catch(() => null);
 
 /** Folders in which every user may create files. */
 export const TEMPORARY = ["/tmp", "/var/tmp"];

@@ -5,9 +5,9 @@
 
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { type DataDisk, explainNoDataDisk } from "../../nemesis/host/data-disk.js";
+import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { removeFaketimeFiles } from "../../nemesis/host/faketime.js";
-import { locateInRoot } from "../../nemesis/host/file-boundary.js";
+import { keepMounts, locateInRoot } from "../../nemesis/host/file-boundary.js";
 import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
 import { canMount } from "../../nemesis/host/privileges.js";
 import type { SlowDisk } from "../../nemesis/host/slow-disk.js";
@@ -52,13 +52,21 @@ export async function openExternalHardware(options: ExternalHardwareOptions): Pr
   let formedMs: number | undefined;
   const dataDir = realpathSync(spec.dataDir);
   const slow = createSlowDisk(dataDir, options.processes, (path) => locateInRoot(dataDir, path));
+  const mounts: ReturnType<typeof keepMounts>[] = [];
+  const release = async (): Promise<void> =>
+    void (await Promise.all(mounts.splice(0).map(async (kept) => (await kept)?.close())));
   return {
     faults: {
       ...clock?.faults,
       ...combineDisks(slow, disk?.faults ?? {}),
-      ...createFileFaults(options, dataDisk, () => formedMs),
+      ...createFileFaults(options, dataDisk && (() => dataDisk.cutPower(release)), () => formedMs),
     },
     wrapLaunch: (launch) => addLibraries(launch, [clock?.env ?? {}, disk?.env ?? {}], hardwarePath(options, "")),
+    processReady: async () => {
+      const [first] = await options.processes();
+      if (first !== undefined) mounts.push(keepMounts(first.pid));
+      await mounts.at(-1);
+    },
     processEnded: (pid) => {
       clock?.processEnded(pid);
       disk?.processEnded(pid);
@@ -69,6 +77,7 @@ export async function openExternalHardware(options: ExternalHardwareOptions): Pr
     },
     close: async () => {
       await slow.setDisk(null);
+      await release();
       await disk?.close();
       await dataDisk?.close();
     },
@@ -154,16 +163,16 @@ function countDiskErrors(logFile: string): number {
 /** Faults in the files of a stopped node. Only a data disk knows which writes were not synced. */
 function createFileFaults(
   options: ExternalHardwareOptions,
-  dataDisk: DataDisk | null,
+  cutPower: (() => Promise<string>) | null,
   formedMs: () => number | undefined,
 ): HardwareFaults {
   const { spec, dir, seed, journal } = options;
   let damages = 0;
   return {
-    damages: dataDisk === null ? FILE_DAMAGES : [...FILE_DAMAGES, "lose-unsynced"],
+    damages: cutPower === null ? FILE_DAMAGES : [...FILE_DAMAGES, "lose-unsynced"],
     damage: async (damage) => {
-      if (damage.kind === "lose-unsynced" && dataDisk !== null)
-        return { description: await dataDisk.cutPower(), restore: () => Promise.resolve() };
+      if (damage.kind === "lose-unsynced" && cutPower !== null)
+        return { description: await cutPower(), restore: () => Promise.resolve() };
       damages += 1;
       const pick = createDraw(seed + spec.index, damages, "damage");
       let draws = 0;

@@ -78,7 +78,14 @@ export async function readVersion(
   image?: { readonly root: string; readonly env: ProgramOptions["env"] },
 ): Promise<string | null> {
   const folder = image && mkdtempSync(join(tmpdir(), "kvtest-"));
-  const boundary = image && { folder: folder!, layers: [image.root], mounts: [], cwd: "/", user: chooseImageUser() };
+  const boundary = image && {
+    folder: folder!,
+    layers: [image.root],
+    mounts: [],
+    cwd: "/",
+    isVolatile: true,
+    user: chooseImageUser(),
+  };
   try {
     const { words, env } = wrapProgram({
       words: [findProgram(command) ?? command, ...args],

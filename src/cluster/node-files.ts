@@ -97,7 +97,14 @@ export class NodeFiles {
       { kind: "write", path: this.createDataDir(node) },
       ...(launch.writable ?? []).map((path) => ({ kind: "write", path: realpathSync(path) }) as const),
     ];
-    const boundary = { folder: join(dir, "data", node), layers: root?.layers, user: root?.user, mounts, cwd };
+    const boundary = {
+      folder: join(dir, "data", node),
+      layers: root?.layers,
+      user: root?.user,
+      mounts,
+      cwd,
+      isVolatile: node === PROBE,
+    };
     this.#launches.set(node, { ...launch, boundary });
     return { ...launch, boundary };
   }

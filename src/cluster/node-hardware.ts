@@ -15,6 +15,8 @@ export interface NodeHardware {
   wrapLaunch(launch: LaunchCommand): LaunchCommand;
   /** Called when the cluster has formed, before the first operation. */
   formed?(): Promise<void>;
+  /** Called whenever the node has become ready. */
+  processReady?(): Promise<void>;
   /** Called when a process of the node has ended. Removes what it left behind. */
   processEnded(pid: number): void;
   /** Called when the node will not be started again. Removes everything that was set up for it. */

@@ -172,7 +172,7 @@ export class ClusterNode {
     this.#ready = ready;
     if (this.#state === "starting") this.#state = "running";
     if (hasReadyLine) await onReady(ready);
-    await runner.recordProcesses();
+    await Promise.all([runner.recordProcesses(), hardware.processReady?.()]);
     return ready;
   }
 

@@ -25,7 +25,7 @@ const PATTERNS = [
 const LENGTH_MIN = 6;
 /** Lists of paths and of addresses, and media types. Logs and errors make no sense without them. */
 const PLACE =
-  /^(?:(?:\.{0,2}\/[\w./@+ -]*(?::|$))+|(?:(?:[\w-]+[=@])?(?:\w+:\/\/[\w.-]+(?::\d+)?\/?|[\w.-]*:\d+|\d+(?:\.\d+){3})(?:[,; ]|$))+|(?:application|text)\/[\w.+-]+(?:; ?charset=[\w-]+)?)$/;
+  /^(?:(?:\.{0,2}\/[^:=\n]*(?::|$))+|(?:(?:[\w-]+[=@])?(?:\w+:\/\/[\w.-]+(?::\d+)?\/?|[\w.-]*:\d+|\d+(?:\.\d+){3})(?:[,; ]|$))+|(?:application|text)\/[\w.+-]+(?:; ?charset=[\w-]+)?)$/;
 /** Such as "linearizable" or 60000, which kvtest writes too. */
 const ORDINARY = /^(?:[a-z]{1,15}|[A-Z]{1,15}|[\d.]{1,10})$/;
 

@@ -68,8 +68,10 @@ export function expandDefinition(
   showValues([definition.name, ...hostNames, ...Object.values(settings)]);
   const client = typeof definition.client === "object" ? definition.client.env : undefined;
   const builds = Object.values(definition.nodes ?? {}).map(({ container }) => container?.build?.args);
-  for (const texts of [variables, ...envs, ...builds, client]) addSecrets(texts ?? {});
-  for (const [name, value] of listLiterals(definition))
+  const isLiteral = ([, value]: readonly [string, string]): boolean => !/\{[\w.]+\}/.test(value);
+  for (const texts of [variables, ...envs, ...builds, client])
+    addSecrets(Object.fromEntries(Object.entries(texts ?? {}).filter(isLiteral)));
+  for (const [name, value] of listFields(definition).filter(isLiteral))
     addSecrets({ [name]: value }, /^\d+$/.test(value) ? "unusual" : "any");
   const inEnv = envs.flatMap((env) => Object.keys(env ?? {}));
   const open = Object.entries(settings).filter(([name]) => !used.has(name) && !Object.hasOwn(variables, name));
@@ -111,8 +113,8 @@ export function expandDefinition(
   return { ok: true, value: { definition: value, settings: { ...Object.fromEntries(numbers), ...settings } } };
 }
 
-/** The headers of request templates, and the fields of their queries and bodies that have no placeholder. */
-function listLiterals({ http, ready }: DatabaseDefinition): readonly (readonly [name: string, value: string])[] {
+/** The headers of request templates, and the fields of their queries and bodies. */
+function listFields({ http, ready }: DatabaseDefinition): readonly (readonly [name: string, value: string])[] {
   const { greet, ...requests } = http ?? {};
   const all = Object.values<HttpTemplate["read"] | undefined>(requests).flatMap((request) => request ?? []);
   const texts = [greet, typeof ready === "object" ? ready.http : "", ...all.flatMap(({ path, body }) => [path, body])];
@@ -120,9 +122,7 @@ function listLiterals({ http, ready }: DatabaseDefinition): readonly (readonly [
     ([, inJson, text, inForm, encoded]) => [inJson ?? inForm!, text ?? encoded!] as const,
   );
   const decoded = fields.map(([name, value]) => [name, querystring.unescape(value)] as const);
-  return [...all.flatMap(({ headers = {} }) => Object.entries(headers)), ...fields, ...decoded].filter(
-    ([, value]) => !/\{\w+\}/.test(value),
-  );
+  return [...all.flatMap(({ headers = {} }) => Object.entries(headers)), ...fields, ...decoded];
 }
 
 /** "name": "value" or name=value. */

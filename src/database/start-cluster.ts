@@ -31,7 +31,9 @@ export async function startExternalCluster(given: ExternalClusterOptions): Promi
     cluster?.nodes.map(({ name }) => ({ name, ...(cluster?.directAddressOf(name) ?? UNKNOWN_ADDRESS) }));
   const { database, cwd, dir, seed, keyPrefix, faults = [], warn = () => undefined } = options;
   const files =
-    options.hosts === undefined ? await NodeFiles.open({ dir, project: cwd, hide: database.hide, keyPrefix, warn }) : undefined;
+    options.hosts === undefined
+      ? await NodeFiles.open({ dir, project: cwd, hide: database.hide, keyPrefix, warn })
+      : undefined;
   const hosts = listHosts(options);
   const program = createExternalProgram({
     files,

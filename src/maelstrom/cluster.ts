@@ -314,6 +314,7 @@ export class MaelstromCluster implements TestCluster {
     this.network.attach(name, { kind: "node", connection: 0, receive: (message, id) => node.write(message, id) });
     await this.#request(name, { type: "init", node_id: name, node_ids: nodes }, replyShape("init_ok"));
     this.#initialized.add(name);
+    await this.#hardware.get(name)?.processReady?.();
   }
 
   async #restartNode(name: string): Promise<void> {

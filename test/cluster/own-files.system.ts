@@ -4,8 +4,9 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
+import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { listOwnFiles } from "../../nemesis/host/files.js";
-import { freshDir, kvtestHere, program } from "../cli/kvtest.js";
+import { freshDir, kvtest, kvtestHere, program } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
 
 function createHome(files: { readonly [path: string]: string }): string {
@@ -33,7 +34,9 @@ const RUN = ["run", "--db", "db.yaml", "--operations", "60", "--rate", "100", "-
 test.runIf(HAS_NAMESPACES).each(["namespaces", "links"])(
   "nodes that all use ./data do not share it, and its earlier files are named, with the network %s",
   async (network) => {
-    const nodes = 'nodes: { a: { start: { env: { BEFORE: "echo 1 >data/from-a" } } }, b: { after: [a], start: { env: { BEFORE: ls data } } } }';
+    const nodes = `nodes:
+  a: { role: task, start: { command: sh, args: [-c, "echo 1 >data/from-a"] } }
+  b: { after: [a], start: { env: { BEFORE: ls data } } }`;
     const definition = ["name: db", START, nodes, HTTP, "preflight: false"].join("\n");
     const home = createHome({ "db.yaml": definition, "data/customer": "precious" });
     const { stderr } = await kvtestAsUser([...RUN, "--network", network], home);
@@ -119,6 +122,23 @@ test.runIf(HAS_NAMESPACES)(
     await run("sweep", "--resume", dirname(plan!), "--db", "db.yaml", ...set);
   },
   300_000,
+);
+
+test.runIf(explainNoDataDisk() === null)(
+  "a power failure loses what a node wrote to ./data without a sync",
+  async () => {
+    const home = createHome({ "db.yaml": `name: db\n${START}\n${HTTP}` });
+    const faults = ["--faults", "at 0.1s after write damage n1 lose-unsynced", "--time-limit", "2"];
+    // Another program may sync all file systems.
+    const run = async () => {
+      await kvtest(
+        ["run", "--db", "db.yaml", "--nodes", "1", "--rate", "100", "--expect", "monotonic-writes", ...faults],
+        home,
+      );
+      return readFileSync(join(home, "runs/latest/history.jsonl"), "utf8");
+    };
+    await expect.poll(run, { timeout: 100_000 }).toMatch(/power failure: [1-9]/);
+  },
 );
 
 test.runIf(HAS_NAMESPACES)("a mount below the project and the rest of the machine are read-only", () => {
