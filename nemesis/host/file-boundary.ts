@@ -49,7 +49,7 @@ folder=$1 table=$2
 shift 2
 mount -n --all --types noproc -o remount,bind,ro 2>/dev/null || true
 while read -r _ _ _ _ path options rest; do
-  case $options:$rest in ro* | *"- proc "*) continue ;; esac
+  case $options:$path:$rest in ro* | *:/proc/* | *"- proc "*) continue ;; esac
   [ ! -w "$(printf %b "$path")" ] || { echo "kvtest: cannot make $path read-only" >&2; exit 1; }
 done </proc/self/mountinfo
 while [ "$1" != -- ]; do mount -n --bind "$1" "$1"; mount -n -o remount,bind,rw "$1"; shift; done
@@ -73,7 +73,8 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
   // It may have copies of private files.
   fs.chmodSync(files, 0o700);
   const table: (readonly string[])[] = [];
-  const bind = (from: string, path: string, how = "rbind") => table.push([from, join(root, path), "none", how]);
+  const bind = (from: string, path: string, how = "rbind") =>
+    table.push([from, join(root, path), "none", `${how},X-mount.mkdir`]);
   const overlay = (lowers: readonly string[], path: string): void => {
     // The options of a mount cannot have every character of a path, so they name links.
     const id = createHash("sha256").update(path).digest("hex").slice(0, 12);
@@ -133,12 +134,11 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     mapped: [`--map-user=${USER_ID}`, `--map-group=${USER_ID}`],
     changed: [`--setuid=${USER_ID}`, `--setgid=${USER_ID}`],
   };
-  return [
-    ...(user === "changed" ? ["setpriv", "--no-new-privs"] : []),
-    ...["unshare", ...listUserOptions(), "--mount", "/bin/sh", "-ec", ENTER, "kvtest-files", folder],
-    table.map((fields) => fields.map(escape).join(" ")).join("\n"),
-    ...[folder, ...writable.filter((path) => !isWithin(path, folder)), "--", ...ids[user ?? "same"], `--wd=${cwd}`],
-  ];
+  const protect = user === "changed" ? ["setpriv", "--no-new-privs"] : [];
+  const shell = ["unshare", ...listUserOptions(), "--mount", "/bin/sh", "-ec", ENTER, "kvtest-files"];
+  const fstab = table.map((fields) => fields.map(escape).join(" ")).join("\n");
+  const opened = [folder, ...writable.filter((path) => !isWithin(path, folder))];
+  return [...protect, ...shell, folder, fstab, ...opened, "--", ...ids[user ?? "same"], `--wd=${cwd}`];
 }
 
 /**

@@ -34,7 +34,7 @@ export interface LaunchCommand {
   readonly env?: { readonly [name: string]: string };
   /** Default: the directory of the suite file. */
   readonly cwd?: string;
-  /** The file system of an image or a container. With a `cwd` inside, the node does not see the project. Set by kvtest. */
+  /** The file system of an image or a container. With a `cwd` inside, the node sees neither the project nor {data}. Set by kvtest. */
   readonly root?: Required<Pick<FileBoundary, "layers" | "mounts" | "user">> & { readonly cwd?: string };
   /** Folders through which kvtest controls the node. Set by kvtest. */
   readonly writable?: readonly string[];

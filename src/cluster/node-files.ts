@@ -88,13 +88,16 @@ export class NodeFiles {
       .map((path) => resolve(cwd, path.replace(/^~(?=\/)/, homedir())))
       .map((path) => (root === undefined ? resolveLinks(path) : path))
       .filter((path) => locate(path).some(existsSync));
+    // The run directory has the data of the others.
+    const data: readonly Mount[] = [
+      { kind: "empty", path: dir },
+      { kind: "write", path: this.createDataDir(node) },
+    ];
     const mounts: readonly Mount[] = [
       ...(root?.mounts ?? TEMPORARY.filter(isFolder).map((path) => ({ kind: "empty", path }) as const)),
       ...copies.filter((path) => !isWithin(path, dir)).map((path) => ({ kind: "copy", path }) as const),
       ...hidden.map((path) => ({ kind: locate(path).some(isFolder) ? "empty" : "absent", path }) as const),
-      // The run directory has the data of the others.
-      { kind: "empty", path: dir },
-      { kind: "write", path: this.createDataDir(node) },
+      ...(root?.cwd === undefined ? data : []),
       ...(launch.writable ?? []).map((path) => ({ kind: "write", path: realpathSync(path) }) as const),
     ];
     const boundary = {

@@ -13,6 +13,7 @@ import type { TestSpec } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
+import { escapeInvisible } from "../report/chart/html.js";
 import { HOST_OPTIONS } from "./options.js";
 import type { PlannedTest } from "./plan.js";
 
@@ -42,7 +43,7 @@ export async function requireResources(
       : []),
   ];
   if (problems.length > 0) throw new UsageError(CANNOT_RUN, problems);
-  return database.prepare?.((text) => say(hideSecrets(text)));
+  return database.prepare?.((text) => say(escapeInvisible(hideSecrets(text))));
 }
 
 /** For many tests, so that none starts unless all can. @throws UsageError */

@@ -77,6 +77,7 @@ export function addSecrets(values: Named, which: "any" | "unusual" | "named" = "
 const escapeForUrl = (text: string): string => encodeURIComponent(Buffer.from(text).toString());
 
 addSecrets(process.env);
+showValues(process.argv);
 
 function compile(): NonNullable<typeof compiled> {
   const toPattern = (isWanted: (value: string, isNamed: boolean) => boolean): RegExp => {
