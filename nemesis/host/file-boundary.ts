@@ -69,21 +69,23 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
   const folder = fs.realpathSync(boundary.folder);
   const [files, root] = [join(folder, "files"), join(folder, "root")];
   const owner = user === "changed" ? USER_ID : undefined;
-  for (const path of ["/files", "/root", "/work/table"]) createFolder(folder, path, owner);
+  for (const path of ["files", "root", "work/table"]) createFolder(folder, `/${path}`, owner);
   // It may have copies of private files.
   fs.chmodSync(files, 0o700);
   const table: (readonly string[])[] = [];
   const bind = (from: string, path: string, how = "rbind") =>
     table.push([from, join(root, path), "none", `${how},X-mount.mkdir`]);
   const overlay = (lowers: readonly string[], path: string): void => {
-    // The options of a mount cannot have every character of a path, so they name links.
+    // The options of a mount cannot have every character of a path. No link may lead out of the folder, because people copy it.
     const id = createHash("sha256").update(path).digest("hex").slice(0, 12);
     createFolder(folder, `/work/${id}/work`);
-    const [upper, ...links] = [join(files, path), ...lowers].map((target, i) => {
-      createLink(target, join(folder, "work", id, String(i)));
-      return `${id}/${i}`;
+    const upper = join(folder, "work", id, "upper");
+    if (!exists(upper)) fs.symlinkSync(join("../../files", path), upper);
+    const names = lowers.map((lower, i) => {
+      table.push([lower, join(folder, "work/table", `${id}-${i}`), "none", "bind,X-mount.mkdir"]);
+      return `table/${id}-${i}`;
     });
-    const options = `userxattr,index=off,nosuid,nodev,lowerdir=${links.join(":")},upperdir=${upper},workdir=${id}/work`;
+    const options = `userxattr,index=off,nosuid,nodev,lowerdir=${names.join(":")},upperdir=${id}/upper,workdir=${id}/work`;
     table.push(["kvtest", join(root, path), "overlay", isVolatile ? `volatile,${options}` : options]);
   };
   // Mount points are made in `files`, where they replace the links of an image and those of an earlier start.
@@ -93,13 +95,12 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     createFolder(files, isFile ? dirname(path) : path, owner);
     // A "whiteout" of overlayfs.
     if (kind === "absent") return void (exists(own) || execFileSync("mknod", [own, "c", "0", "0"]));
-    if (kind === "copy" && fs.lstatSync(from).isSymbolicLink()) return createLink(fs.readlinkSync(from), own);
     if (isFile && fs.lstatSync(own, { throwIfNoEntry: false })?.isFile() !== true) {
       fs.rmSync(own, { force: true, recursive: true });
       fs.writeFileSync(own, "");
     }
     if (kind === "empty") return void bind(own, path, "bind");
-    if (kind !== "copy" || isFile) return void bind(from, path);
+    if (kind !== "copy" || isFile || fs.lstatSync(from).isSymbolicLink()) return void bind(from, path);
     fs.chmodSync(own, fs.statSync(from).mode | 0o700);
     const below = points.filter((point) => point !== from && isWithin(point, from));
     if (below.length === 0) return overlay([from], path);
@@ -192,13 +193,6 @@ export function createFolder(layer: string, path: string, owner?: number): void 
   fs.mkdirSync(folder);
   fs.chmodSync(folder, 0o755);
   if (owner !== undefined) fs.lchownSync(folder, owner, owner);
-}
-
-function createLink(target: string, path: string): void {
-  // The disk may be full at a restart.
-  if (fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() && fs.readlinkSync(path) === target) return;
-  fs.rmSync(path, { force: true, recursive: true });
-  fs.symlinkSync(target, path);
 }
 
 const exists = (path: string): boolean => fs.lstatSync(path, { throwIfNoEntry: false }) !== undefined;

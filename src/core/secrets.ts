@@ -17,7 +17,7 @@ const SECRET_VARIABLE = new RegExp(`(?:${SECRET_NAME}|authorization|cookie)$`, "
 const CREDENTIALS = /((?:\/\/|^|[\s='",])[\w.%~+-]{0,100}:)(?!\/\/)([^\s@'"]{1,200})(?=@(?!sha256:))/g;
 const PATTERNS = [
   CREDENTIALS,
-  new RegExp(String.raw`(${SECRET_NAME}=)(?:"[^"\n]*"|'[^'\s]+'|[^\s&;'"]+)`, "gi"),
+  new RegExp(String.raw`(${SECRET_NAME}=)(?!\*{3},)(?:"[^"\n]*"|'[^'\s]+'|[^\s&;'"]+)`, "gi"),
   new RegExp(String.raw`(${SECRET_NAME}" ?: ?")(?:[^"\\\n]|\\.)+`, "gi"),
   new RegExp(String.raw`(--[\w-]{0,30}${SECRET_NAME} +|sshpass +-p *)(?:'[^'\n]*'|[^\s'"-][^\s'"]*)`, "gi"),
 ];

@@ -42,6 +42,8 @@ test.runIf(HAS_NAMESPACES).each(["namespaces", "links"])(
     const { stderr } = await kvtestAsUser([...RUN, "--network", network], home);
     expect(readFileSync(join(home, "runs/latest/logs/b.log"), "utf8")).toMatch(/^customer\n\/kv/);
     expect(stderr).toContain("nodes started with files from before the run: data/customer");
+    // An archive that follows links must not get the home folder.
+    expect(execFileSync("find", ["-L", "runs", "-name", "store.mjs"], { cwd: home, encoding: "utf8" })).toBe("");
     expect(listOwnFiles(join(home, "data"))).toEqual([join(home, "data/customer")]);
   },
 );

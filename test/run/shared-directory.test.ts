@@ -31,7 +31,7 @@ test.each([
 });
 
 test("a variable is hidden in every form, unless it is a path, an address or an ordinary word", () => {
-  const ordinary = { A: "/opt/kv:/usr/bin", B: "n1=10.0.0.1:80,http://n2:80", C: "production", D: "60000" };
+  const ordinary = { A: "/opt/kv:/usr/bin", B: "n1=192.0.2.1:80,http://n2:80", C: "production", D: "60000" };
   addSecrets({ ...ordinary, E: 'a "b"/c+d' });
   const texts = ['a "b"/c+d', String.raw`a \"b\"/c+d`, "a%20%22b%22%2Fc%2Bd"];
   expect(hideInJson({ ordinary, texts })).toEqual({ ordinary, texts: ["***", "***", "***"] });

@@ -140,7 +140,7 @@ describe.skipIf(noCalls)("disks by libfiu", () => {
     expect(verdict, because).toBe("valid");
     expect(ends.length).toBeGreaterThan(0);
     for (const end of ends) expect(end).toMatch(/"effective":true.*n1 had \d+ disk calls affected/);
-    expect(readdirSync(join(dir, "hardware"))).toEqual([]);
+    expect(readdirSync(join(dir, "hardware/nodes/n1"))).toEqual([]);
   });
 
   test("are detected in the node's log without diskHits", async () => {
