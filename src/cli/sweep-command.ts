@@ -8,7 +8,14 @@ import { formatCount, toKebabCase } from "../../checker/base/text.js";
 import { HIDDEN, hideInJson } from "../core/secrets.js";
 import { PLAIN_VALUE } from "../database/configure.js";
 import { isBuiltIn } from "../config/load.js";
-import { formatOptions, splitSettings, normalizeOptions } from "../config/options.js";
+import {
+  CLUSTER_OPTIONS,
+  LOAD_OPTIONS,
+  NEMESIS_OPTIONS,
+  formatOptions,
+  splitSettings,
+  normalizeOptions,
+} from "../config/options.js";
 import { configureCluster } from "../config/plan.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { TestSpec } from "../core/test-spec.js";
@@ -315,10 +322,17 @@ function findUnnamedPrograms(settings: readonly Setting[], flags: Flags): readon
   return problems;
 }
 
-/** The directory may come from somebody else, so it may only contain options that a sweep would store. */
+/** What a directory from somebody else may set. Other ways to place nodes are refused, also those that are added later. */
+const RESUMED_OPTIONS = [
+  ...Object.keys({ ...LOAD_OPTIONS, ...NEMESIS_OPTIONS, ...CLUSTER_OPTIONS }).filter((name) => name in SWEPT_OPTIONS),
+  "simulate",
+  "network",
+  ...PROGRAM_OPTIONS,
+];
+
 const findForeignFlags = ({ fixed, settings }: SweepPlan): readonly string[] =>
   [...new Set([fixed, ...settings].flatMap(Object.keys))]
-    .filter((field) => field === "set" || !Object.hasOwn(SWEPT_OPTIONS, field.split(" ")[0]!))
+    .filter((field) => field === "set" || !RESUMED_OPTIONS.includes(field.split(" ")[0]!))
     .map((field) => `${SWEEP_FILES.plan}: --${toKebabCase(field)} is not a flag of a sweep`);
 
 async function planSweep(flags: Flags, args: readonly string[], log: (line: string) => void): Promise<Prepared> {
