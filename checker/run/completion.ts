@@ -47,7 +47,12 @@ export function checkCompletion(history: History, record: RunRecord | null): Ver
   const shared = (record?.sharedFiles ?? []).slice(0, 1).map((file) => `the nodes share files, such as ${file}`);
   const reasons = [...shared, ...atEnd, ...before];
   const coverage = record === null ? { trials: "", readBack: "", untested: "" } : describeCoverage(history, record);
-  const parts = { Trials: coverage.trials, "Read back": coverage.readBack, "Not tested": coverage.untested };
+  const parts = {
+    Trials: coverage.trials,
+    "Read back": coverage.readBack,
+    "Not tested": coverage.untested,
+    "Files from before the run": record?.earlierFiles?.join(", ") ?? "",
+  };
   const covered = Object.entries(parts).flatMap(([name, text]) => (text === "" ? [] : `${name}: ${text}.`));
   const beginnings = [
     ...(record?.trials ?? []).map(({ name, from }) => ({ name, index: from })),

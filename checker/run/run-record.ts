@@ -138,6 +138,7 @@ export interface RunRecord extends RunPlan {
   readonly finalFrom: number | null;
   readonly hasFinalReads: boolean;
   readonly sharedFiles?: readonly string[];
+  readonly earlierFiles?: readonly string[];
   readonly wait: ReplicaWait | null;
   /** missing: the history stops before the end of the run, for example because kvtest was killed. */
   readonly end: "complete" | "interrupted" | "missing";
@@ -149,6 +150,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
   const last = (f: keyof RunEventValues) => run.findLast((event) => event.f === f);
   const plan = fieldsOf(last("start")?.value);
   const { operations = null } = plan;
+  const { shared, earlier } = fieldsOf(last("files")?.value);
   const unrecovered = last("unrecovered");
   const { lost, waitedMs, lateMs } = fieldsOf(unrecovered?.value);
   const wait = fieldsOf(last("replicas")?.value);
@@ -170,7 +172,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
       ? { index: unrecovered.index, lost: textsOf(lost), waitedMs: toMs(waitedMs), lateMs: toMs(lateMs) }
       : null,
     finalFrom: last("final")?.index ?? null,
-    ...(last("files") && { sharedFiles: textsOf(fieldsOf(last("files")?.value)["shared"]) }),
+    ...(last("files") && { sharedFiles: textsOf(shared), earlierFiles: textsOf(earlier) }),
     hasFinalReads: last("final-reads") !== undefined,
     wait:
       outcome === undefined

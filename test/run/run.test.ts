@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { runTest } from "../../src/config/run-test.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 
 test("all invalid flags are reported, with exit code 254 and without a run directory", async () => {
@@ -59,4 +60,13 @@ test("kvtest report --list lists the newest run first", async () => {
   expect(listed).toHaveLength(2);
   expect(listed[0]).toContain("-s2");
   expect(readdirSync(out).filter((name) => name.endsWith(".part"))).toEqual([]);
+});
+
+test("a valid run whose verdict cannot be written is no pass", async () => {
+  const phase = (name: string, dir: string) => void (name === "check" && mkdirSync(join(dir, "verdict.json")));
+  const running = runTest(
+    { database: "reference", simulate: true, timeLimit: "1s" },
+    { out: freshDir(), observer: { phase } },
+  );
+  await expect(running).rejects.toThrow(/verdict\.json/);
 });

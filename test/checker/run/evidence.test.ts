@@ -112,6 +112,14 @@ test("a pass names its trials, what was read back, and what was not tested", () 
   );
 });
 
+test("a pass names the files that nodes started with, and nodes that share files never pass", () => {
+  const withFiles = (files: Json) => judge({ end: [...COMPLETE.end, ...note("files", files)] });
+  expect(withFiles({ earlier: ["data/wal"], shared: [] })).toMatch(/^valid: .*Files from before the run: data\/wal\.$/);
+  expect(withFiles({ earlier: [], shared: ["data/wal"] })).toMatch(
+    /^unknown: .*the nodes share files, such as data\/wal/,
+  );
+});
+
 test("a node that exits by itself or does not start again fails the run", () => {
   expect(judge({ during: [...COMPLETE.during, ...exit()] })).toBe(
     "invalid: n2 exited by itself (exit code 2) at 0.8 s. Its log ends with: panic: oops",
