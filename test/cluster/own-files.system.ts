@@ -28,7 +28,8 @@ const readFiles = (dir: string, isWanted: (path: string) => boolean): Record<str
   );
 
 const START = 'start: { command: node, args: [store.mjs], env: { PORT: "{port}" } }';
-const HTTP = 'http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } }';
+// The store uses keys as names of files.
+const HTTP = 'shapes: []\nhttp: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } }';
 const RUN = ["run", "--db", "db.yaml", "--operations", "60", "--rate", "100", "--expect", "linearizable"];
 
 test.runIf(HAS_NAMESPACES).each(["namespaces", "links"])(
@@ -76,7 +77,7 @@ test.runIf(HAS_NAMESPACES)("a container gets neither credentials nor variables o
 });
 
 const DEFINITION = `{
-  name: db, hide: [data, old.log], secrets: [LICENCE], settings: { API_TOKEN: none, LICENCE: none, LEVEL: info },
+  name: db, shapes: [], hide: [data, old.log], secrets: [LICENCE], settings: { API_TOKEN: none, LICENCE: none, LEVEL: info },
   start: { command: node, args: [store.mjs], env: { PORT: "{port}", UPSTREAM: "db://ann:canary-url@host",
     BEFORE: "cat data/* old.log .env; ln -s ~/documents {data}; ln ~/documents/thesis {data}; echo >>~/documents/thesis; env" } },
   http: {

@@ -114,15 +114,16 @@ async function read(key) {
   return newest[2];
 }
 
-let writes = 0;
+let [writes, writesOfRun] = [0, 0];
 async function write(key, value) {
   writes++;
+  writesOfRun += Number(!key.includes("probe"));
   const isReadOnly =
-    (has("turns-read-only") && writes > 30) ||
+    (has("turns-read-only") && writesOfRun > 30) ||
     (has("read-only-after-restart") && isRestarted) ||
     (has("read-only-after-partition") && hasLostQuorum);
   if (isReadOnly) throw new Error("read-only");
-  if (has("drops-one-write-in-100") && writes % 100 === 50) return;
+  if (has("drops-one-write-in-100") && !key.includes("probe") && writesOfRun % 100 === 20) return;
   const [counter] = findNewest(await askMajority("load", key));
   await askMajority("store", key, [counter + 1, `${name} ${process.pid} ${writes}`, value]);
 }
@@ -136,7 +137,8 @@ const server = createServer(async (incoming, response) => {
   try {
     const body = await text(incoming);
     if (incoming.url === "/health") return reply(200);
-    const isLate = ++served > 20;
+    // Requests before the run do not count.
+    const isLate = (served += Number(!incoming.url.includes("probe"))) > 20;
     if (isLate && (has("all-panic") || has("one-panics", "n2"))) panic();
     if (isLate && (has("all-hang") || has("one-hangs", "n3"))) return null;
     if (has("deadlocks-without-quorum") && hasLostQuorum) return null;

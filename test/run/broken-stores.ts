@@ -1,7 +1,7 @@
-/** The defects of `broken-store.mjs`, and the suite of `kvtest init` for it. */
+/** The defects of `broken-store.mjs`, and the unchanged suite of `kvtest init` for it. */
 
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { execa } from "execa";
 import { freshDir, kvtest, program, repoRoot } from "../cli/kvtest.js";
 
@@ -22,16 +22,16 @@ export const DEFECTS: { readonly [defect: string]: readonly [trial: string, says
   "expires-keys": [CALM, /not linearizable/],
   "evicts-keys": [CALM, /not linearizable/],
   "never-joins": [CALM, /not linearizable/],
-  "drops-one-write-in-100": [CALM, /not linearizable/],
+  "drops-one-write-in-100": ["restart after many writes", /not linearizable/],
   "never-catches-up": [PARTITIONS, /replicas disagree/],
   "splits-its-brain": [PARTITIONS, /not linearizable/],
   "panics-without-quorum": [PARTITIONS, /exited by itself/],
   "deadlocks-without-quorum": [PARTITIONS, /did not recover.*serves no operation/],
-  "read-only-after-partition": [PARTITIONS, /did not recover.*serves no write/],
+  "read-only-after-partition": [PARTITIONS, /did not recover.*(no write succeeds|serves no write)/],
   "panics-at-restart": [KILLS, /did not start again \(exit code 2\)/],
   "panics-at-first-restart": [KILLS, /did not start again \(exit code 2\)/],
   "hangs-at-restart": [KILLS, /did not start again \(not ready within 15 s\)/],
-  "read-only-after-restart": [KILLS, /did not recover.*serves no write/],
+  "read-only-after-restart": [KILLS, /did not recover.*(no write succeeds|serves no write)/],
   "unreadable-after-restart": [KILLS, /did not recover.*serves no operation/],
   forgets: [POWER, /not linearizable/],
   "loses-last-writes": [POWER, /not linearizable/],
@@ -58,13 +58,10 @@ async function createSuite(): Promise<string> {
   const requests = ["--write", "curl -X PUT localhost/kv/a -d 1", "--read", "curl localhost/kv/a"];
   const { exitCode, stderr } = await kvtest(["init", "--start", start, ...requests], dir);
   if (exitCode !== 0) throw new Error(stderr);
-  // No defect ends by itself, so the tests need not wait as long as a user would.
-  const file = join(dir, "kvtest.config.yaml");
-  writeFileSync(file, readFileSync(file, "utf8").replace("\nrun: { ", "\nrun: { recovery-timeout: 12s, "));
-  return file;
+  return join(dir, "kvtest.config.yaml");
 }
 
-/** A folder with the store and the suite. */
+/** A folder with the store and the unchanged suite. */
 export async function createProject(): Promise<string> {
   const dir = copyStore();
   copyFileSync(await (suite ??= createSuite()), join(dir, "kvtest.config.yaml"));
@@ -82,5 +79,8 @@ export const runInProject = (dir: string, args: readonly string[], env: { readon
 
 export async function testDefect(defect: string, seed: number): ReturnType<typeof runInProject> {
   const args = ["ci", "--quiet", "--seed", String(seed), "--only", DEFECTS[defect]![0]];
-  return runInProject(await createProject(), args, { DEFECT: defect });
+  // No defect ends by itself, so the tests need not wait as long as a user would.
+  const file = join(await createProject(), "kvtest.config.yaml");
+  writeFileSync(file, readFileSync(file, "utf8").replace("\nrun: { ", "\nrun: { recovery-timeout: 12s, "));
+  return runInProject(dirname(file), args, { DEFECT: defect });
 }

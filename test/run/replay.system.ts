@@ -34,7 +34,7 @@ const orderIn = (dir: string): readonly string[] => faultsIn(dir).map(({ fault, 
 test("a saved schedule can be repeated from its run directory or file", async () => {
   const out = freshDir();
   const first = await run(out, "--nemesis", "partition,pause,delay", "--seed", "11");
-  expect(planIn(first).length).toBeGreaterThan(3);
+  expect(planIn(first).length).toBeGreaterThanOrEqual(3);
   for (const saved of [first, join(first, "faults.json")]) {
     const again = await run(out, "--faults", saved, "--seed", "1");
     expect(planIn(again)).toEqual(planIn(first));

@@ -37,8 +37,10 @@ const RUN = [
   "1",
   "--verbose",
 ];
-// The node is down until the end, so that no write replaces the lost one before the final reads.
+// Each key is written once, so that no write replaces the lost one.
 const FAULTS = [
+  "--set",
+  "workload.ops-per-key=1",
   "--time-limit",
   "7",
   "--timeout",
@@ -50,7 +52,7 @@ const FAULTS = [
 test.runIf(canRun)("a store that acknowledges before it writes loses a write, without root", async () => {
   const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, ...FAULTS], defineStore("early"));
   expect(exitCode, stdout + stderr).toBe(1);
-  expect(stdout).toContain("1 acknowledged write is lost");
+  expect(stdout).toMatch(/read nil after/);
 });
 
 test.runIf(canRun)("a store that writes first passes, with evidence of both faults", async () => {
