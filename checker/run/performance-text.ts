@@ -53,7 +53,7 @@ export const describeAvailability = (details: PerformanceDetails): string =>
     .join(" ");
 
 /** `64.3 % served, longest outage 3.0 s`. */
-export const describeService = ({ availability, longestOutageMs }: Service): string =>
+const describeService = ({ availability, longestOutageMs }: Service): string =>
   [
     ...(availability === null ? [] : [`${formatPercent(availability)} served`]),
     ...(longestOutageMs === null ? [] : [`longest outage ${formatDuration(longestOutageMs)}`]),

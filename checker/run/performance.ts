@@ -209,7 +209,7 @@ class Selection {
   #measurePlaces(
     byTrial: readonly (readonly number[])[],
     placeOf: (row: number) => string | undefined,
-    counts = (_: number) => true,
+    counts: (row: number) => boolean = () => true,
   ): readonly PlaceFigures[] {
     const groups = byTrial.map((rows) => groupRows(rows, placeOf));
     const names = this.#samples.span === null ? [] : [...new Set(groups.flatMap((group) => [...group.keys()]))];

@@ -63,7 +63,7 @@ export type DataCoverage = {
 };
 
 /** What the database served before a trial, and no longer did after it. */
-export type LostService = {
+type LostService = {
   /** Such as `n2 serves no write ("crash: HTTP 503")`. */
   readonly lost: readonly string[];
   readonly waitedMs: number;

@@ -73,6 +73,8 @@ export const buildPageContent = async (input: ReportInput): Promise<PageContent>
         config !== null && violations.some(({ violation }) => ORDER_CHECKERS.has(violation.checker))
           ? (config.database.weakSettings ?? [])
           : [],
+      coverage:
+        verdict.verdicts.find(({ checker, status }) => checker === "completed" && status === "valid")?.because ?? "",
       untestedFaults:
         config === null || verdict.status !== "valid"
           ? []
@@ -306,10 +308,7 @@ const summarize = (input: ReportInput, context: SummaryContext): Summary => {
     return {
       title: main === undefined ? "" : propertyOf(main, context),
       what: [`${held}${throughFaults(context.recorded)}.`],
-      why: [
-        ...describeRest(context),
-        ...required.flatMap(({ checker, because }) => (checker === "completed" ? ` ${because}` : [])),
-      ],
+      why: describeRest(context),
     };
   }
   const undecided = required.filter(({ status }) => status === "unknown");

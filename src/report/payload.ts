@@ -37,6 +37,8 @@ export interface Payload {
   readonly weakSettings: NonNullable<DatabaseInfo["weakSettings"]>;
   /** Of a valid run: faults that were not injected. */
   readonly untestedFaults: readonly string[];
+  /** The trials of a complete run, what was read back and what was left out. May be empty. */
+  readonly coverage: string;
   readonly setup: readonly (readonly [name: string, value: string])[];
   /** What the nodes of a Maelstrom test wrote to standard error. */
   readonly logs: readonly NodeLog[];

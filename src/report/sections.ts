@@ -64,7 +64,7 @@ export const renderExample = (payload: Payload, chosen: number, width: number): 
 
 /** Content of the panel's tabs that does not depend on the timeline. */
 export const renderWhy = (payload: Payload, chosen: number): Html => {
-  const { violations, levels, faults, weakSettings, untestedFaults } = payload;
+  const { violations, levels, faults, weakSettings, untestedFaults, coverage } = payload;
   const untested = faults.filter(({ isEffective }) => isEffective === false);
   return html`${violations.length === 0 ? EMPTY_HTML : renderSteps(payload, chosen)}
 ${
@@ -91,7 +91,8 @@ ${
       )}</ul>`
 }
 ${renderMessages(payload.messages[chosen] ?? [])}
-${untestedFaults.length === 0 ? EMPTY_HTML : html`<h2>Not tested</h2><p class="note">This run had no ${formatList(untestedFaults, "or")} faults. Add them with <code>--nemesis</code>.</p>`}
+${coverage === "" ? EMPTY_HTML : html`<h2>What the run covers</h2><p class="note">${coverage}</p>`}
+${untestedFaults.length === 0 ? EMPTY_HTML : html`<h2>Other faults</h2><p class="note">This run had no ${formatList(untestedFaults, "or")} faults. Add them with <code>--nemesis</code>.</p>`}
 ${untested.length === 0 ? EMPTY_HTML : html`<h2>Faults without effect</h2><ul>${untested.map(({ id, kind, evidence }) => html`<li>${renderPhrase({ kind: "fault", id, text: `${kind} ${id}` })} <span class="note">${evidence}</span></li>`)}</ul>`}`;
 };
 

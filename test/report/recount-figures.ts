@@ -212,7 +212,11 @@ function recountKind(run: Run, kind: Kind) {
       longestOutageMs: longest(outages),
     };
   };
-  const recountPlaces = (placeOf: (call: Call) => string | undefined, some = trials, counts = (_: Call) => true) => {
+  const recountPlaces = (
+    placeOf: (call: Call) => string | undefined,
+    some = trials,
+    counts: (call: Call) => boolean = () => true,
+  ) => {
     const involved = some
       .flatMap(({ withRecovery }) => withRecovery)
       .filter((call) => call.kind === kind || call.unsent[kind] > 0);

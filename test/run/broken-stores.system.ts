@@ -100,7 +100,7 @@ async function runGate(
   registers: string | null = "linearizable",
 ) {
   const dir = freshDir();
-  const args = [join(import.meta.dirname, "fixture/gate-store.mjs"), "{name}", "{port}", "{data}", "{peers}"];
+  const args = [join(import.meta.dirname, "gate-store.mjs"), "{name}", "{port}", "{data}", "{peers}"];
   const http = { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}", body: "{value}" } };
   const database = {
     name: "store",
