@@ -78,7 +78,7 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
   const overlay = (lowers: readonly string[], path: string): void => {
     // The options of a mount cannot have every character of a path. No link may lead out of the folder, because people copy it.
     const id = createHash("sha256").update(path).digest("hex").slice(0, 12);
-    createFolder(folder, `/work/${id}/work`);
+    createFolder(folder, join("/", "work", id, "work"));
     const upper = join(folder, "work", id, "upper");
     if (!exists(upper)) fs.symlinkSync(join("../../files", path), upper);
     const names = lowers.map((lower, i) => {

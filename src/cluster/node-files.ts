@@ -28,7 +28,7 @@ export interface NodeFilesOptions {
   readonly hide?: readonly string[];
   /** All keys of the test begin with it. Default: shared files cannot be recognised. */
   readonly keyPrefix?: string;
-  /** Told if the nodes have no boundary, or started with earlier files. */
+  /** Called if the nodes have no boundary, or started with earlier files. */
   readonly warn: (text: string) => void;
 }
 

@@ -19,7 +19,7 @@ interface ExternalClusterOptions extends ClusterOptions {
   readonly seed: number;
   /** Damage prefers the parts of files that contain it. */
   readonly keyPrefix?: string;
-  /** Told what is wrong with the files of the nodes. */
+  /** Called with what is wrong with the files of the nodes. */
   readonly warn?: (text: string) => void;
 }
 

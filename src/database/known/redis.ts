@@ -101,10 +101,13 @@ const results = [
       '--expect linearizable --set failover=none,appendfsync=everysec --faults "at 4s damage n1 lose-unsynced" --nodes 1',
     found: "acknowledged writes are lost at a power failure",
   },
-  { flags: "--expect linearizable --nemesis partition --target leader", found: "acknowledged writes are lost" },
+  {
+    flags: "--expect linearizable --nemesis partition --target leader --nemesis-interval 10",
+    found: "acknowledged writes are lost",
+  },
   { flags: "--expect linearizable --set failover=none,reads=any", found: "stale reads" },
   {
-    flags: "--workload lock --expect lock --nemesis partition --target leader",
+    flags: "--workload lock --expect lock --nemesis partition --target leader --nemesis-interval 10",
     found: "two holders or repeated tokens",
   },
 ];
