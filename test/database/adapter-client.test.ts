@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { AdapterClient } from "../../src/database/adapter-client.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
+import { Encoding } from "../../src/database/encoding.js";
 import { applySteps } from "../../src/database/run-steps.js";
 import type { Invocation } from "../../src/workload/generator.js";
 import { microOpMapping } from "../../src/workload/micro-ops.js";
@@ -70,7 +71,8 @@ test("a client whose operation timed out is closed, so that a late reply answers
 test("a scan stays within the keys of the run, and its rows are recorded without their prefix", async () => {
   const stored = new Map(Object.entries({ b: 1, runa: 2, runb: 3, runc: 4 }));
   const open = (): DatabaseClient => ({ transact: async (steps) => applySteps(steps, stored).results });
-  const options = { home: "n1", open, timeoutMs: 1000, mapping: microOpMapping, keyPrefix: "run", onUncaught() {} };
+  const encoding = new Encoding("run");
+  const options = { home: "n1", open, timeoutMs: 1000, mapping: microOpMapping, encoding, onUncaught() {} };
   const op = { process: 0, f: "txn", key: null, value: [["scan", ["b", "c"], null]], time: 0 };
   expect((await new AdapterClient(options).invoke(op)).value).toEqual([["scan", ["b", "c"], { b: 3 }]]);
 });
