@@ -12,7 +12,7 @@ import { effectsOfRow, summarizeFaults } from "./vacuity.js";
 export interface Coverage {
   /** Such as `leader isolated, all nodes killed (3 times)`. */
   readonly trials: string;
-  /** Such as `the last writes of 312 keys`. */
+  /** Such as `the last write to each of 312 keys, of 1,618 acknowledged writes in all`. */
   readonly readBack: string;
   /** Such as `deletes (the definition has no request for them)`. */
   readonly untested: string;
@@ -193,6 +193,6 @@ function describeReadBack(history: History, { finalFrom, operations }: RunRecord
   const all = formatCount(writes, "acknowledged write");
   if (reads === 0) return `none of ${all}, because the workload has no final reads`;
   return hasRegisters
-    ? `the last of ${all} to each of ${formatCount(read.size, "key")}`
+    ? `the last write to each of ${formatCount(read.size, "key")}, of ${all} in all`
     : `what ${all} left, in ${formatCount(reads, "final operation")}`;
 }

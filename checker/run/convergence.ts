@@ -271,6 +271,8 @@ const describeUnknown = ({ quiet, final, waitedMs, wait }: Findings): string => 
   }
   const waited = `kvtest waited ${formatSeconds(wait?.waitedMs ?? 0)}; ${ALLOW_MORE}`;
   if (wait?.outcome === "changing") return `The replicas were still changing. ${waited}`;
+  if (differ !== "" && wait?.outcome === "abandoned")
+    return `${differ}kvtest did not wait, because the run had failed.`;
   if (differ !== "" && wait?.outcome === "not-replicating") return `${differ}no new write succeeded. ${waited}`;
   if (differ !== "") return `${differ}they were read only ${waitedMs.toFixed(0)} ms after the last fault and write.`;
   if (final.missing.length > 0)

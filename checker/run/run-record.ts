@@ -113,8 +113,9 @@ export type NodeExit = {
 /**
  * How the wait for the replicas ended. agreed: they are equal. stalled: new writes were acknowledged, and nothing else changed
  * for `waitedMs`; those in `behind` did not get all of them. not-replicating: no new write succeeded. changing: they never rested.
+ * abandoned: the run had failed already.
  */
-const WAIT_OUTCOMES = ["agreed", "stalled", "not-replicating", "changing"] as const;
+const WAIT_OUTCOMES = ["agreed", "stalled", "not-replicating", "changing", "abandoned"] as const;
 
 export type ReplicaWait = {
   readonly outcome: (typeof WAIT_OUTCOMES)[number];

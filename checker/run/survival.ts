@@ -37,10 +37,11 @@ export function checkSurvival(history: History, record: RunRecord): Verdict<Surv
   const others = [...new Set(crashes.map(({ node }) => node))].filter((node) => node !== first.node);
   const lastLine =
     first.log.length === 0 ? "Its log is empty." : `Its log ends with: ${first.log.slice(-3).join(" | ")}`;
+  const hint = first.state === "not-ready" ? "To allow more time, set --recovery-timeout. " : "";
   return {
     checker: "survived",
     status: "invalid",
-    because: `${describeExit(first)}.${others.length === 0 ? "" : ` Also failed: ${others.join(", ")}.`} ${lastLine}`,
+    because: `${describeExit(first)}.${others.length === 0 ? "" : ` Also failed: ${others.join(", ")}.`} ${hint}${lastLine}`,
     witness: details.crashes.map(({ index }) => index),
     details,
   };

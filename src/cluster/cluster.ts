@@ -213,11 +213,13 @@ export class Cluster implements TestCluster {
     };
   }
 
-  async restartNodes(signal: AbortSignal): Promise<readonly string[]> {
+  async restartNodes(signal: AbortSignal, timeoutMs: number): Promise<readonly string[]> {
+    for (const node of this.nodes) node.waitsUntilMs = performance.now() + timeoutMs;
     // A signal of its own, which takes the listener with it.
     const aborted = once(AbortSignal.any([signal]), "abort");
     // A failure is reported as an exit.
     await Promise.race([Promise.allSettled(this.nodes.map((node) => node.start())), aborted]);
+    for (const node of this.nodes) node.waitsUntilMs = 0;
     return this.nodes.filter(({ pid }) => pid === null).map(({ name }) => name);
   }
 

@@ -99,6 +99,8 @@ export class ClusterNode {
   readonly #allowances = new Map<string, number>();
   /** Called when the node ends although kvtest did not stop it, or does not become ready. */
   onUnexpectedExit: ((exit: NodeExit) => void) | null = null;
+  /** A start is not given up before this time of `performance.now()`, even if it exceeds the limit of the program. */
+  waitsUntilMs = 0;
 
   constructor(options: ClusterNodeOptions) {
     this.name = options.spec.name;
@@ -258,11 +260,17 @@ export class ClusterNode {
       );
     };
     const timeout = new Promise<never>((_, reject) => {
-      const late = setTimeout(() => {
-        const status = `not ready within ${program.readyTimeoutMs / 1000} s`;
+      const giveUp = (waitedMs: number): void => {
+        const moreMs = this.waitsUntilMs - performance.now();
+        if (moreMs > 0) {
+          late = setTimeout(giveUp, moreMs, waitedMs + moreMs);
+          return;
+        }
+        const status = `not ready within ${Math.round(waitedMs / 100) / 10} s`;
         if (this.#state === "starting") this.#report("not-ready", status, this.#findAllowance(null, []));
         reject(failure(`was ${status}`));
-      }, program.readyTimeoutMs);
+      };
+      let late = setTimeout(giveUp, program.readyTimeoutMs, program.readyTimeoutMs);
       over.signal.addEventListener("abort", () => clearTimeout(late));
     });
     const ended = this.#exited.then((status) => {

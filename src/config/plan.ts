@@ -43,8 +43,8 @@ export function planTest(loaded: LoadedTest, freshSeed = randomInt(2 ** 32)): Pa
   if (cluster === null) return { ok: false, problems };
   const plan = (options: GivenOptions, earlier: readonly string[] = []) =>
     planOnCluster({ ...loaded, options }, cluster, [...earlier]);
-  const { nemesis, trials } = loaded.options;
-  const isWholePlan = nemesis === undefined && trials !== undefined;
+  const { nemesis, faults, trials } = loaded.options;
+  const isWholePlan = nemesis === undefined && faults === undefined && trials !== undefined;
   if (nemesis?.toString() !== "all" && !isWholePlan) return plan(loaded.options, problems);
   // Weaker models than linearizability often stay undecided if values repeat.
   const hasWorkload = [loaded.workload, cluster.database.workloads, cluster.database.defaults["workload"]].some(

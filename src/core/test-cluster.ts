@@ -23,8 +23,8 @@ export interface TestCluster {
   isFormed?(): Promise<boolean>;
   /** Reports nodes that end by themselves or do not start again, until the result is called. Absent: that cannot be seen. */
   watchExits?(onExit: (exit: NodeExit) => void): () => void;
-  /** Starts the nodes that are down. Resolves with those that stay down. */
-  restartNodes?(signal: AbortSignal): Promise<readonly string[]>;
+  /** Starts the nodes that are down, and allows them at least this long. Resolves with those that stay down. */
+  restartNodes?(signal: AbortSignal, timeoutMs: number): Promise<readonly string[]>;
   /** What the nodes did with files besides their own. Absent: they have none. */
   inspectFiles?(): FileFindings | undefined;
   /** The messages that the links recorded. Absent: they do not record any. */

@@ -731,7 +731,7 @@ const describeValues = (replicas: readonly { readonly node: string; readonly val
 const PATTERNS: { readonly [checker: string]: string } = {
   intact: "changed data",
   fresh: "stale read",
-  recovered: "did not recover",
+  recovered: "no service",
   consistency: "consistency model violated",
   echo: "wrong reply",
   kafka: "wrong messages",

@@ -84,7 +84,8 @@ export async function awaitReplicas(options: AwaitReplicasOptions): Promise<Omit
       if (hasResumed || changes.includes(true)) progressMs = time.nowMs();
       const waitMs = isReplicating ? Math.min(timeoutMs(), areEqual ? LOST_AFTER_MS : Infinity) : options.recoveryMs();
       if (roundMs - progressMs >= waitMs) {
-        if (tracker.isDecided || probes.length === 0) return end("not-replicating");
+        if (tracker.isDecided) return end("abandoned");
+        if (probes.length === 0) return end("not-replicating");
         // The latest probes have not been looked for yet.
         const missed = isReplicating ? [] : (probes.at(-2) ?? probes[0]!).filter((key) => !hasArrived(key));
         const behind = readers.filter((reader) => missed.some((key) => !reader.probes.has(key)));

@@ -84,8 +84,11 @@ export async function runPhases(given: RunContext): Promise<void> {
   const { mapping = null } = workload;
   const threads = new ClientThreads(concurrency, (thread) => clients.open(homeOfThread(homes, thread), mapping));
   let probes = 0;
-  const probe = (node: string, key = `${PROBE_PREFIX}W${homes.indexOf(node)}`): Promise<Completion> =>
-    writeProbe(clients.open(node, mapping && microOpMapping), key, mapping, --probes);
+  const probe = (
+    node: string,
+    key = `${PROBE_PREFIX}W${homes.indexOf(node)}`,
+    open = clients.open,
+  ): Promise<Completion> => writeProbe(open(node, mapping && microOpMapping), key, mapping, --probes);
   const leaders = isLeaderWatched(given) ? watchLeader(cluster) : null;
   try {
     await connectClients(threads);
@@ -111,6 +114,11 @@ export async function runPhases(given: RunContext): Promise<void> {
       serving: plan.serving,
       writers,
       probe,
+      findOtherWriters: async () => {
+        const nodes = canProbe && clients.openDirect !== undefined && clients.serving === "each" ? config.nodes : [];
+        const answers = await Promise.all(nodes.map((node) => probe(node, undefined, clients.openDirect)));
+        return nodes.filter((_, i) => answers[i]!.type === "ok");
+      },
       recoveryMs: () => (tracker.isDecided ? DECIDED_TIMEOUT_MS : chooseRecoveryTimeout(given, tracker)),
       timeoutMs: () => (tracker.isDecided ? DECIDED_TIMEOUT_MS : chooseTimeout(given, tracker)),
     };

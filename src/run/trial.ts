@@ -52,6 +52,8 @@ export interface TrialContext extends RunContext, Pick<FinalPhase, "threads" | "
   readonly writers: readonly string[];
   /** Writes through a node, outside of the history. */
   readonly probe: (node: string, key?: string) => Promise<Completion>;
+  /** The nodes that accept such a write if it is not routed. Empty if writes are never routed, or cannot be tried. */
+  readonly findOtherWriters: () => Promise<readonly string[]>;
   /** How long the database may take to serve again, ms. */
   readonly recoveryMs: () => number;
 }
@@ -169,7 +171,7 @@ async function injectFaults(context: TrialContext, trial: TimedTrial, endEarly: 
 async function awaitRecovery(context: TrialContext, clientsEnded: AbortSignal): Promise<boolean> {
   const { cluster, tracker, time, signal, serving, writers } = context;
   // One that did not start has been recorded, and decides the verdict unless it is excused.
-  tracker.isDecided ||= ((await cluster.restartNodes?.(signal)) ?? []).length > 0;
+  tracker.isDecided ||= ((await cluster.restartNodes?.(signal, context.recoveryMs())) ?? []).length > 0;
   const watch = watchTime(context);
   const repeat = async (everyMs: number, isDone: () => Promise<boolean> | boolean): Promise<void> => {
     while (!signal.aborted && !(await isDone()) && watch.elapsedMs() < context.recoveryMs())
@@ -201,7 +203,13 @@ async function awaitRecovery(context: TrialContext, clientsEnded: AbortSignal): 
     }),
     ...[...refusing].flatMap(([node, error]) => (isSilent(node) ? [] : [[nameService(node, "write"), error] as const])),
   ];
-  watch.finish(lost);
+  // The definition may send all writes to a node that no longer leads.
+  const others = lost.some(([service]) => service === WRITES) ? await context.findOtherWriters() : [];
+  if (others.length > 0)
+    context.observer.warning(
+      `the writes of the clients fail, but ${others.join(", ")} accepts them; try writeNodes: leader`,
+    );
+  watch.finish(others.length > 0 ? [] : lost);
   tracker.isDecided ||= !clientsEnded.aborted && missing.length > 0;
   return !tracker.isDecided && !signal.aborted;
 }

@@ -160,4 +160,5 @@ server.on("upgrade", (_, socket, head) => {
   });
 });
 if (isRestarted && has("hangs-at-restart")) setInterval(() => undefined, 1000);
+else if (isRestarted && has("restarts-slowly")) setTimeout(() => server.listen(Number(port), "127.0.0.1"), 11_000);
 else server.listen(Number(port), "127.0.0.1");

@@ -63,6 +63,13 @@ describe.concurrent("without a dump, and although later writes use the same slot
   });
 });
 
+test.concurrent("a node may take the time to recover for a restart, even if its first start must be quicker", async () => {
+  const trial = "run: { trials: n2 down, recovery-timeout: 2m }";
+  const { exitCode, output } = await runTest(trial, { DEFECT: "restarts-slowly" }, "readyWithinMs: 10000");
+  expect(exitCode, output).toBe(0);
+  expect(output).toContain("not ready within 10 s");
+});
+
 describe.concurrent("if clients use only one node", () => {
   const run = (defect: string) => runTest("run: { time-limit: 2s }", { DEFECT: defect }, "clientNodes: [n1]");
 

@@ -16,14 +16,18 @@ const SMALL = { simulate: true, nodes: 3, rate: 60, concurrency: 6 };
 /** `isBroken`: whether a node refuses an operation, given the events of the nemesis so far. */
 async function runStore(
   isBroken: (node: string, f: string, events: readonly HistoryEvent[]) => boolean,
-  { seed = 1, ...options }: { readonly seed?: number; readonly [name: string]: unknown } = {},
+  {
+    seed = 1,
+    writeNode,
+    ...options
+  }: { readonly seed?: number; readonly writeNode?: string; readonly [name: string]: unknown } = {},
 ) {
   const planned = planReference({ ...SMALL, mode: "abd", trials: "n2 down, n3 isolated", ...options }, seed);
   const events = await simulateEvents(planned, {
     wrap(clients, history) {
       const seen: HistoryEvent[] = [];
       history.listen((event) => isOpEvent(event) || seen.push(event));
-      const open: typeof clients.open = (node, mapping) => {
+      const openDirect: typeof clients.open = (node, mapping) => {
         const client = (clients.openDirect ?? clients.open)(node, mapping);
         return {
           nodeFor: () => node,
@@ -36,7 +40,16 @@ async function runStore(
           },
         };
       };
-      return { ...clients, serving: "each", open, openDirect: open };
+      const open: typeof clients.open = (node, mapping) => {
+        const [own, writer] = [openDirect(node, mapping), openDirect(writeNode ?? node, mapping)];
+        const choose = ({ f }: { readonly f: string }) => (f === "read" ? own : writer);
+        return {
+          nodeFor: (op) => choose(op).nodeFor(op),
+          invoke: (op) => choose(op).invoke(op),
+          close: () => [own, writer].forEach((client) => client.close()),
+        };
+      };
+      return { ...clients, serving: "each", open, openDirect };
     },
   });
   const { status, because } = judgeHistory(
@@ -50,11 +63,7 @@ const hasEnded = (kind: string, events: readonly HistoryEvent[]): boolean =>
   events.some((event) => !isOpEvent(event) && event.f === kind && event.phase === "end");
 
 test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
-  [
-    "is correct",
-    () => false,
-    /^valid: .*Trials: .*n2 down.* Read back: the last of \d+ acknowledged writes to each of \d+ keys/,
-  ],
+  ["is correct", () => false, /^valid: .*Trials: .*n2 down.* Read back: the last write to each of \d+ keys/],
   [
     "hangs after a partition",
     (_, __, events) => hasEnded("partition", events),
@@ -84,6 +93,13 @@ test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
   ],
 ])("a store that %s gets its verdict with every seed", async (_, isBroken, verdict) => {
   for (let seed = 1; seed <= 3; seed++) expect(await runStore(isBroken, { seed })).toMatch(verdict);
+});
+
+test("a store whose leader has moved is not accused if its definition sends all writes to the former one", async () => {
+  const verdict = await runStore((node, f, events) => node === "n2" && f === "write" && hasEnded("kill", events), {
+    writeNode: "n2",
+  });
+  expect(verdict).toMatch(/^unknown: .*no write succeeded/);
 });
 
 test("a store that recovers slowly passes, unless the user allows less time", async () => {

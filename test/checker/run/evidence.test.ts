@@ -108,7 +108,7 @@ test("a pass names its trials, what was read back, and what was not tested", () 
   const untested = [{ what: "deletes", why: "no request" }];
   const start = note("start", { faults: ["f1"], serving: [], untested });
   expect(judge({ start, early: lose(0).early })).toContain(
-    "Trials: n2 down. Read back: the last of 1 acknowledged write to each of 1 key. Not tested: deletes (no request).",
+    "Trials: n2 down. Read back: the last write to each of 1 key, of 1 acknowledged write in all. Not tested: deletes (no request).",
   );
 });
 
