@@ -31,6 +31,8 @@ interface Situation extends Omit<Trial, "atMs"> {
   readonly faults: string | readonly string[];
   /** Until its last fault ends. */
   readonly forMs: number;
+  /** What it finds needs a write at the right moment, so the whole plan runs it at full speed. */
+  readonly isRace?: true;
   /** Why it is left out. */
   readonly problem?: string | null;
 }
@@ -130,7 +132,8 @@ const SITUATIONS: { readonly [kind: string]: (cluster: Cluster) => readonly Situ
       faults: kill(node),
       forMs,
     }));
-    const all = { name: "all nodes killed", faults: kill("all"), forMs: Math.min(RESTART_MS, forMs), problem };
+    const restart = { forMs: Math.min(RESTART_MS, forMs), problem };
+    const all = { ...restart, name: "all nodes killed", faults: kill("all"), isRace: true as const };
     const majority = listOthers(cluster, head).slice(-majorityOf(nodes.length));
     const ofSeveral = [
       { ...role, name: "majority lost", faults: kill(majority.join()), forMs, problem },
@@ -145,7 +148,7 @@ const SITUATIONS: { readonly [kind: string]: (cluster: Cluster) => readonly Situ
         ...role,
         name: `${last.name} misses many writes`,
         faults: kill(last.node),
-        forMs: 5 * forMs,
+        forMs: 10 * forMs,
         until: MANY_WRITES / 2,
         load: "max" as const,
       },
@@ -155,7 +158,7 @@ const SITUATIONS: { readonly [kind: string]: (cluster: Cluster) => readonly Situ
       ...each.slice(0, lead),
       all,
       ...(nodes.length < 3 ? [] : ofSeveral.slice(0, 1)),
-      { ...all, name: "all nodes stopped", faults: "at 0s kill all signal=term" },
+      { ...restart, name: "all nodes stopped", faults: "at 0s kill all signal=term" },
       all,
       ...each.slice(lead),
       ...(nodes.length < 2 ? [] : ofSeveral.slice(1)),
@@ -177,7 +180,7 @@ const SITUATIONS: { readonly [kind: string]: (cluster: Cluster) => readonly Situ
     const toOne = `at 0s delay ${listOthers(cluster, node).join()} > ${node} ${delay(0.08)}`;
     return [
       { name: "slow links", faults: `at 0s delay all ${delay(0.03)}`, forMs },
-      { ...role, name: `slow links to ${name}`, faults: toOne, forMs },
+      { ...role, name: `slow links to ${name}`, faults: toOne, forMs, isRace: true },
     ];
   },
 };
@@ -245,7 +248,7 @@ export function planTrials(
   const [trials, faults]: [Trial[], Omit<TimedFault, "id">[]] = [[], []];
   let passedMs = 0;
   for (const [i, one] of ordered.entries()) {
-    const { faults: own, forMs, problem: _, ...trial } = one;
+    const { faults: own, forMs, problem: _, isRace: __, ...trial } = one;
     const atMs = Math.floor(stretch * passedMs);
     passedMs += lengthOf(one);
     // A fault before the first write would have nothing to lose.
@@ -304,8 +307,7 @@ function listWholePlan(candidates: readonly Situation[], { holdMs }: Cluster): r
   return [
     // Rare defects need many operations.
     { name: NO_FAULT, faults: [], forMs: holdMs, load: "max", writes: MANY_WRITES / 5 },
-    // At full speed, some write is always just acknowledged.
-    ...candidates.map((one) => (one.name === restart?.name ? { ...one, load: "max" as const } : one)),
+    ...candidates.map((one) => (one.isRace ? { ...one, load: "max" as const } : one)),
     ...(restart ? [{ ...restart, name: "restart after many writes", load: "fill" as const, writes: MANY_WRITES }] : []),
   ];
 }
