@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { withWorkers } from "../../src/batch/worker-pool.js";
-import { listProcesses, repoRoot, until } from "../cli/kvtest.js";
+import { listProcesses, program, repoRoot, until } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 
 let label: string;
@@ -51,16 +51,8 @@ test("if a worker dies, its run fails, and another worker continues with the nex
 });
 
 test("workers end when the harness is killed", async () => {
-  const endless = { ...WEAK, timeLimit: "10000", nemesis: "none" };
-  const program = `
-    const jiti = (await import("jiti")).createJiti(process.cwd());
-    const { requireDatabase } = await jiti.import("./src/config/load.ts");
-    const { requirePlan, withOptions } = await jiti.import("./src/config/plan.ts");
-    const { withWorkers } = await jiti.import("./src/batch/worker-pool.ts");
-    const test = requirePlan(withOptions(await requireDatabase(), ${JSON.stringify(endless)}));
-    const { signal } = new AbortController();
-    await withWorkers({ label: process.argv[1], signal }, (run) => run({ test, kept: null }, "outcome"));`;
-  const harness = spawn(process.execPath, ["--input-type=module", "--eval", program, label], { cwd: repoRoot });
+  const endless = "sweep --simulate --write-quorum 1,2 --time-limit 10000 --runs 1 --jobs 1 --out".split(" ");
+  const harness = spawn(process.execPath, [program, ...endless, label], { cwd: repoRoot });
   await until("a worker has started", listWorkers, (found) => found.length === 1);
   execFileSync("kill", ["-9", String(harness.pid)]);
   await until(
