@@ -307,7 +307,8 @@ function listWholePlan(candidates: readonly Situation[], { holdMs }: Cluster): r
   return [
     // Rare defects need many operations.
     { name: NO_FAULT, faults: [], forMs: holdMs, load: "max", writes: MANY_WRITES / 5 },
-    ...candidates.map((one) => (one.isRace ? { ...one, load: "max" as const } : one)),
+    // A node that has just started needs some writes to reach its speed.
+    ...candidates.map((one) => (one.isRace ? { ...one, load: "max" as const, writes: MANY_WRITES / 25 } : one)),
     ...(restart ? [{ ...restart, name: "restart after many writes", load: "fill" as const, writes: MANY_WRITES }] : []),
   ];
 }
