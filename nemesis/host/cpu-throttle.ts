@@ -10,7 +10,7 @@ import { poll } from "../timeout.js";
 import { setProcessPriority, readRunQueueWaitMs } from "./priority.js";
 import { createCpuQuota } from "./cgroup.js";
 import { hasEnded, isStopped, readProcesses } from "./processes.js";
-import { sendSignal } from "./signal.js";
+import { recordStops, sendSignal } from "./signal.js";
 
 /** Period of the stop method: the processes are stopped and continued once per period. */
 const PERIOD_MS = 100;
@@ -62,9 +62,9 @@ export class CpuThrottle {
 
   async #stop(cpuShare: number): Promise<ActiveThrottle> {
     const { processes, isPaused, journal } = this.#options;
-    let stopped = await processes();
+    const stops = recordStops(journal);
+    let stopped = stops.add(await processes());
     let listedAtMs = performance.now();
-    const n = journal.begin({ undo: "continue", processes: stopped });
     let throttledMs = 0;
     let stoppedAtMs: number | null = null;
     const resume = async (): Promise<void> => {
@@ -77,7 +77,7 @@ export class CpuThrottle {
         afterMs: cpuShare * PERIOD_MS,
         act: async () => {
           if (performance.now() - listedAtMs > LIST_INTERVAL_MS) {
-            stopped = await processes();
+            stopped = stops.add(await processes());
             listedAtMs = performance.now();
           }
           if (isPaused()) return;
@@ -99,7 +99,7 @@ export class CpuThrottle {
       end: async () => {
         await repeater.stop();
         await resume();
-        journal.end(n);
+        stops.end();
       },
     };
   }

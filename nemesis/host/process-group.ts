@@ -20,7 +20,7 @@ import {
   readProcesses,
 } from "./processes.js";
 import { CpuThrottle } from "./cpu-throttle.js";
-import { killProcesses, sendSignal, stopProcesses } from "./signal.js";
+import { killProcesses, recordStops, sendSignal, stopProcesses } from "./signal.js";
 
 export type ProcessState = "running" | "stopped" | "gone";
 
@@ -30,7 +30,7 @@ export type ProcessTarget = Required<
 >;
 
 export interface ProcessTargetOptions {
-  /** Records throttled processes for repair after a crash. Default: no journal. */
+  /** Records stopped and throttled processes for repair after a crash. Default: no journal. */
   readonly journal?: UndoJournal;
 }
 
@@ -91,25 +91,25 @@ export function createProcessTarget(
     (await listAll()).map(({ pid, startTicks }) => ({ pid, startTicks }));
   // Pause and CPU throttle both use SIGSTOP and SIGCONT: a paused node must stay stopped.
   let isPaused = false;
-  const throttle = new CpuThrottle({
-    processes,
-    isPaused: () => isPaused,
-    journal: options.journal ?? NO_UNDO_JOURNAL,
-  });
+  const { journal = NO_UNDO_JOURNAL } = options;
+  const throttle = new CpuThrottle({ processes, isPaused: () => isPaused, journal });
+  const kill = async (): Promise<void> => {
+    isPaused = false;
+    const stops = recordStops(journal);
+    // A kill that follows a write must leave no time to finish it.
+    const first = stops.add(await listKnown());
+    sendSignal(first, "SIGSTOP");
+    // Some of them may have left the set.
+    await killProcesses(async () => stops.add(await listAll())).finally(() => sendSignal(first, "SIGCONT"));
+    stops.end();
+  };
   return {
     name,
-    kill: async () => {
-      isPaused = false;
-      // A kill that follows a write must leave no time to finish it.
-      const first = await listKnown();
-      sendSignal(first, "SIGSTOP");
-      // Some of them may have left the set.
-      await killProcesses(listAll).finally(() => sendSignal(first, "SIGCONT"));
-    },
+    kill,
     terminate: async () => {
       sendSignal(await listAll(), "SIGTERM");
       const gone = await poll(END_MAX_MS, async () => ((await state()) === "gone" ? true : null));
-      if (gone === null) await killProcesses(listAll);
+      if (gone === null) await kill();
     },
     pause: async () => {
       if ((await stopProcesses(listAll)).length === 0)

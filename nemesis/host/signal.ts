@@ -2,6 +2,26 @@
 
 import type { ProcessId } from "../system.js";
 import type { ProcessInfo } from "./processes.js";
+import type { UndoJournal } from "./undo-journal.js";
+
+/** Records processes before they are stopped, so that `heal` continues them after a crash. `end`: none is stopped any more. */
+export function recordStops(journal: UndoJournal) {
+  const recorded = new Set<string>();
+  const entries: number[] = [];
+  return {
+    add<T extends ProcessId>(list: readonly T[]): readonly T[] {
+      const processes = list
+        .map(({ pid, startTicks }) => ({ pid, startTicks }))
+        .filter(({ pid, startTicks }) => recorded.size < recorded.add(`${pid} ${startTicks}`).size);
+      if (processes.length > 0) entries.push(journal.begin({ undo: "continue", processes }));
+      return list;
+    },
+    end(): void {
+      for (const n of entries.splice(0)) journal.end(n);
+      recorded.clear();
+    },
+  };
+}
 
 /** Stops every process, also those that are forked meanwhile. Resolves to the stopped processes. */
 export async function stopProcesses(list: () => Promise<readonly ProcessInfo[]>): Promise<readonly ProcessInfo[]> {

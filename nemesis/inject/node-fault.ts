@@ -4,6 +4,7 @@
  */
 
 import type { Target } from "../system.js";
+import { recordStops } from "../host/signal.js";
 import type { UndoJournal } from "../host/undo-journal.js";
 import { poll, withTimeout } from "../timeout.js";
 import { type PreviousState, SharedFault } from "./shared-fault.js";
@@ -30,16 +31,10 @@ export function createNodeFault(
     if (operation === undefined) throw new Error(`${target.name} does not support "${name}"`);
     return withTimeout(operationTimeoutMs, `${name} of ${target.name}`, operation());
   };
-  let entries: number[] = [];
+  const stops = recordStops(journal);
   const pause = async (): Promise<void> => {
-    const processes = (await target.processes?.()) ?? [];
-    if (processes.length > 0) entries.push(journal.begin({ undo: "continue", processes }));
+    stops.add((await target.processes?.()) ?? []);
     await run("pause");
-  };
-  /** Marks all journal entries of this node as done, because none of its processes is stopped any more. */
-  const endJournalEntries = (): void => {
-    for (const n of entries) journal.end(n);
-    entries = [];
   };
   return new SharedFault<NodeFault>({
     select: (values) => DOWN.find((down) => values.includes(down)) ?? values[0] ?? null,
@@ -49,14 +44,14 @@ export function createNodeFault(
         // A stopped process would handle SIGTERM only after it is continued.
         if (value === "terminated" && (await findCurrentFault(target, before)) === "paused") await run("resume");
         await run(value === "killed" ? "kill" : "terminate");
-        endJournalEntries();
+        stops.end();
         return;
       }
       const kind = await findCurrentFault(target, before);
       if (isDown(kind)) await run("start");
       if (value === "paused") await pause();
       else if (kind === "paused") await run("resume");
-      if (value === null) endJournalEntries();
+      if (value === null) stops.end();
     },
   });
 }

@@ -1,10 +1,13 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { createProcessGroupTarget, readGroupState } from "../../../nemesis/host/process-group.js";
 import { listGroupProcesses, parsePsTable } from "../../../nemesis/host/processes.js";
 import { killProcesses } from "../../../nemesis/host/signal.js";
+import { openUndoJournal, readUndoJournal } from "../../../nemesis/host/undo-journal.js";
+import { freshDir } from "../../cli/kvtest.js";
 import { waitUntil } from "../network/peers.js";
 
 const children: ChildProcess[] = [];
@@ -40,6 +43,16 @@ test("a paused process is in state T, runs after resume, and is gone after kill"
   await waitUntil("it is gone", async () => (await target.state()) === "gone");
   await waitUntil("its exit is reported", () => child.signalCode !== null);
   expect(child.signalCode).toBe("SIGKILL");
+});
+
+test("a kill records the processes that it stops first, so that a crash in between can be healed", async () => {
+  const child = spawnGroup();
+  const file = join(freshDir(), "journal.jsonl");
+  const journal = await openUndoJournal(file);
+  await createProcessGroupTarget("n1", child.pid, { journal }).kill();
+  journal.close();
+  expect(readFileSync(file, "utf8")).toContain(`{"undo":"continue","processes":[{"pid":${child.pid},`);
+  expect(readUndoJournal(file).open).toEqual([]);
 });
 
 test("signals reach every process of the group, and the group is gone only after its last process", async () => {
