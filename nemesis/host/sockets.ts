@@ -2,6 +2,7 @@
 
 import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { endianness } from "node:os";
 import type { Address } from "../network/endpoint.js";
 import { findExecutable } from "./run-program.js";
@@ -41,24 +42,36 @@ export function readSocketTable(
 ): readonly (SocketInfo & { readonly inode: number })[] {
   return protocols.flatMap((protocol) =>
     ["", "6"].flatMap((version) =>
-      readTable(`/proc/${pid}/net/${protocol.toLowerCase()}${version}`).map((line) => {
-        const [, local = "", remote = "", , , , , , , inode = ""] = line.trim().split(/\s+/);
-        const other = parseHexAddress(remote);
-        return {
-          protocol,
-          local: parseHexAddress(local),
-          remote: other.port === 0 ? null : other,
-          inode: Number(inode),
-        };
-      }),
+      readTable(`/proc/${pid}/net/${protocol.toLowerCase()}${version}`).map((line) => parseSocket(protocol, line)),
     ),
   );
 }
 
+/**
+ * The addresses at which the network namespace of a process accepts TCP connections. For each table the kernel visits the
+ * buckets of the whole machine, about 8 ms. So this skips the empty ones, and does not block the clients.
+ */
+export async function listListeners(pid: number): Promise<readonly Address[]> {
+  const read = (name: string): Promise<string> => readFile(`/proc/${pid}/net/${name}`, "utf8").catch(() => "");
+  const tables = ["", "6"].map(async (version) =>
+    /^TCP6?: inuse 0\b/m.test(await read(`sockstat${version}`)) ? [] : splitTable(await read(`tcp${version}`)),
+  );
+  const sockets = (await Promise.all(tables)).flat().map((line) => parseSocket("TCP", line));
+  return sockets.flatMap(({ local, remote }) => (remote === null ? [local] : []));
+}
+
+function parseSocket(protocol: SocketInfo["protocol"], line: string): SocketInfo & { readonly inode: number } {
+  const [, local = "", remote = "", , , , , , , inode = ""] = line.trim().split(/\s+/);
+  const other = parseHexAddress(remote);
+  return { protocol, local: parseHexAddress(local), remote: other.port === 0 ? null : other, inode: Number(inode) };
+}
+
 /** The lines after the heading. */
+const splitTable = (text: string): readonly string[] => text.trimEnd().split("\n").slice(1);
+
 function readTable(path: string): readonly string[] {
   try {
-    return readFileSync(path, "utf8").trimEnd().split("\n").slice(1);
+    return splitTable(readFileSync(path, "utf8"));
   } catch {
     // No /proc, or no IPv6.
     return [];

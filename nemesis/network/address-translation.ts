@@ -9,7 +9,8 @@
  * - Connections to those ports, or to a listener on 127.0.0.1, come from 127.0.0.1. Many servers trust no others.
  */
 
-import { ANY_HOST, readSocketTable } from "../host/sockets.js";
+import { setTimeout as sleep } from "node:timers/promises";
+import { ANY_HOST, listListeners } from "../host/sockets.js";
 import { CLIENTS, type NodeName } from "../system.js";
 import type { InterceptedNode, Links } from "./relay.js";
 
@@ -37,7 +38,7 @@ export class AddressTranslation {
   readonly #table = `ip kvtest_nat${++tables}`;
   /** By node and port: the addresses at which it has been seen listening. */
   readonly #listeners = new Map<NodeName, Map<number, Set<string>>>();
-  readonly #timers = new Map<NodeName, NodeJS.Timeout>();
+  readonly #watches = new Map<NodeName, () => Promise<void>>();
   readonly #loaded = new Map<NodeName, string>();
   #updated: Promise<unknown> = Promise.resolve();
   #isClosed = false;
@@ -59,24 +60,24 @@ export class AddressTranslation {
     const index = nodes.findIndex((node) => node.name === name);
     const listeners = this.#listeners.get(name)!;
     let remainingMs = WATCH_MS;
-    const look = (): void => {
-      const found = readSocketTable(nodes[index]!.pid, ["TCP"]).filter(({ remote }) => remote === null);
-      for (const { local } of found)
-        listeners.set(local.port, (listeners.get(local.port) ?? new Set()).add(local.host));
-      // The next look tries again.
-      this.#update().catch(() => undefined);
-      const hasStarted = listeners.has(ports[index]!);
-      if (hasStarted) remainingMs -= STARTED_INTERVAL_MS;
-      if (remainingMs > 0)
-        this.#timers.set(name, setTimeout(look, hasStarted ? STARTED_INTERVAL_MS : STARTING_INTERVAL_MS).unref());
+    const isCurrent = (): boolean => !this.#isClosed && this.#watches.get(name) === look;
+    const look = async (): Promise<void> => {
+      while (remainingMs > 0 && isCurrent()) {
+        for (const { host, port } of await listListeners(nodes[index]!.pid))
+          listeners.set(port, (listeners.get(port) ?? new Set()).add(host));
+        // The next look tries again.
+        if (isCurrent()) this.#update().catch(() => undefined);
+        const hasStarted = listeners.has(ports[index]!);
+        if (hasStarted) remainingMs -= STARTED_INTERVAL_MS;
+        await sleep(hasStarted ? STARTED_INTERVAL_MS : STARTING_INTERVAL_MS, undefined, { ref: false });
+      }
     };
-    clearTimeout(this.#timers.get(name));
-    look();
+    this.#watches.set(name, look);
+    void look();
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const timer of this.#timers.values()) clearTimeout(timer);
     await this.#updated;
     if (this.#loaded.has(CLIENTS))
       await this.#options.nft(CLIENTS, `delete table ${this.#table}\n`).catch(() => undefined);
