@@ -84,7 +84,7 @@ export interface RecordedTrial {
   readonly toMs: number;
 }
 
-/** What the clients are asked to do in the main phase. */
+/** What the clients are asked to do in the trials. */
 export type Load = {
   readonly clients: number;
   readonly timeLimitMs: number;

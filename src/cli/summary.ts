@@ -117,7 +117,7 @@ function describeOutcome(
   const worst = verdicts.filter((verdict) => verdict.status === status && claims.includes(verdict.checker));
   if (status === "valid") {
     const coverage = worst.find(({ checker }) => checker === "not-vacuous");
-    // The measurements below count only the main phase.
+    // The measurements below count only the trials.
     const scope = coverage !== undefined && claims.includes("completed") ? "With the final reads: " : "";
     const held = worst.filter((verdict) => !isEvidence(verdict)).map(nameProperty);
     return { title: held.join(", "), cause: `${scope}${coverage?.because ?? ""}`, picture: [] };

@@ -39,9 +39,9 @@ export interface PageContent {
 }
 
 export const buildPageContent = async (input: ReportInput): Promise<PageContent> => {
-  const { config, schedule, history, verdict, title } = input;
+  const { config, history, verdict, title } = input;
   const details = readCheckerDetails(verdict);
-  const recorded = collectFaults(history, schedule);
+  const recorded = collectFaults(history);
   const operations = history.operations.filter(({ f }) => f !== "dump");
   const end = endOfHistory({ ...history, operations });
   const packed = packOperations(history);

@@ -3,7 +3,7 @@
 import type { History } from "../../checker/history/operation.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { RecordedMessage } from "../core/message.js";
-import type { FaultSchedule, RunConfig } from "../core/test-spec.js";
+import type { RunConfig } from "../core/test-spec.js";
 import type { Trace } from "./trace.js";
 import type { IllustratedViolation } from "./violations.js";
 
@@ -12,7 +12,6 @@ export type { RunVerdict };
 export interface ReportInput {
   /** null for imported histories. */
   readonly config: RunConfig | null;
-  readonly schedule: FaultSchedule | null;
   readonly history: History;
   readonly verdict: RunVerdict;
   /** From `describeViolations`, if they are known already. */

@@ -111,7 +111,7 @@ const VIOLATIONS_MAX = 20;
  * early ones.
  */
 export const describeViolations = (input: ReportInput): readonly IllustratedViolation[] => {
-  const { verdict, history, schedule, messages = [] } = input;
+  const { verdict, history, messages = [] } = input;
   const claimed = verdict.verdicts.filter(({ checker, status }) => {
     return status === "invalid" && verdict.claims.includes(checker);
   });
@@ -122,7 +122,7 @@ export const describeViolations = (input: ReportInput): readonly IllustratedViol
     lostWrites: verdict.lostWrites?.count ?? null,
     messages,
     details: readCheckerDetails(verdict),
-    faults: collectFaults(history, schedule),
+    faults: collectFaults(history),
   };
   return claimed
     .flatMap((each) => describeVerdict(each, context))

@@ -8,7 +8,7 @@ import { type Initial, parseInitial } from "../../checker/history/initial.js";
 import { parseMapping, type RecordFunction } from "../../checker/history/mapping.js";
 import type { ReadOptions } from "../../checker/history/reader.js";
 import { readExpected } from "../core/expectation.js";
-import type { FaultSchedule, RunConfig } from "../core/test-spec.js";
+import type { RunConfig } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { importUserModule } from "../core/user-module.js";
 import { isRunDirectory } from "./history-file.js";
@@ -29,7 +29,6 @@ export interface CheckFlags extends SubjectFlags {
 
 interface CheckedRun {
   readonly config: RunConfig;
-  readonly schedule: FaultSchedule;
 }
 
 /** Options that were not given are null, or absent if they are passed on to other functions. */
@@ -136,7 +135,7 @@ async function runFrom(dir: string, problems: string[], warn: Warn): Promise<Che
   const { describeChangedHistory } = await import("./fingerprint.js");
   const changed = describeChangedHistory(dir);
   if (changed !== null) warn(changed);
-  return { config: config.value, schedule: schedule.value };
+  return { config: config.value };
 }
 
 /** Quoted, so that empty values are visible. */

@@ -12,7 +12,7 @@ import type { Verdict } from "../../checker/verdict.js";
 import type { BankOptions } from "../../checker/workload/bank.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
 import { readExpected } from "../core/expectation.js";
-import type { FaultSchedule, RunConfig } from "../core/test-spec.js";
+import type { RunConfig } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { RUN_FILES } from "./files.js";
 import { readHistoryFile } from "./history-file.js";
@@ -31,7 +31,6 @@ import { CHECKABLE_NAMES, type CheckSubject, parseCheckSubject } from "./check-s
 
 export interface CheckResult {
   readonly config: RunConfig | null;
-  readonly schedule: FaultSchedule | null;
   readonly history: History;
   readonly verdict: RunVerdict;
   readonly input: Input;
@@ -62,7 +61,8 @@ async function checkLoaded(path: string, options: CheckCommandOptions, flags: Ch
     allowTruncatedTail: run !== null,
     isComplete: run !== null,
     keepResults: typeof options.search.model === "object",
-    distinctValues: options.subject?.distinctValues === true,
+    // A run also deletes keys, which writes null again.
+    distinctValues: run === null && options.subject?.distinctValues === true,
   });
   if (!read.ok) throw refusal(file, read);
   try {
@@ -157,7 +157,7 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
     ],
     detected: options.subject === null,
   };
-  return { config: run?.config ?? null, schedule: run?.schedule ?? null, history, verdict, input };
+  return { config: run?.config ?? null, history, verdict, input };
 }
 
 /** Describes the accounts according to their first read. */

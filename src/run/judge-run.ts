@@ -8,7 +8,7 @@ import type { Verdict } from "../../checker/verdict.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunObserver } from "../core/observer.js";
 import { hideValues } from "../core/secrets.js";
-import { type FaultSchedule, type RunConfig, isRegister } from "../core/test-spec.js";
+import { type RunConfig, isRegister } from "../core/test-spec.js";
 import { describeSubject } from "../report/describe.js";
 import { chooseMessageFormat } from "../report/message-format.js";
 import { selectMessages } from "../report/messages.js";
@@ -27,7 +27,6 @@ import { type RecordedActivity, traceViolation } from "./trace.js";
 export interface RecordedRun {
   readonly dir: string;
   readonly config: RunConfig;
-  readonly schedule: FaultSchedule;
   readonly messages: readonly RecordedMessage[];
   /** Of an external database. */
   readonly readActivity?: () => RecordedActivity;
@@ -51,7 +50,7 @@ export interface JudgedRun {
 }
 
 export async function judgeRun(
-  { dir, config, schedule, messages, readActivity }: RecordedRun,
+  { dir, config, messages, readActivity }: RecordedRun,
   options: JudgeRunOptions,
 ): Promise<JudgedRun> {
   const file = join(dir, RUN_FILES.history);
@@ -73,7 +72,7 @@ export async function judgeRun(
     ...createJudgeOptions(config, options),
     knownVerdicts: decided,
   });
-  const input = { config, schedule, history: read.history, verdict, title: config.id };
+  const input = { config, history: read.history, verdict, title: config.id };
   const keptMessages = (
     options.messages === "all"
       ? messages

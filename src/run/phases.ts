@@ -42,7 +42,7 @@ export interface RunContext extends RunnableTest {
   readonly history: HistoryWriter;
   readonly signal: AbortSignal;
   /** When aborted, the current trial ends early and the final phase follows. */
-  readonly endMainPhase: AbortSignal;
+  readonly endTrials: AbortSignal;
   readonly observer: RunObserver;
 }
 
@@ -98,7 +98,7 @@ export async function runPhases(given: RunContext): Promise<void> {
     const context = {
       ...given,
       signal,
-      endMainPhase: AbortSignal.any([given.endMainPhase, enough.signal]),
+      endTrials: AbortSignal.any([given.endTrials, enough.signal]),
       threads,
       tracker,
       time,

@@ -41,7 +41,7 @@ export interface RunOptions {
   readonly signal: AbortSignal;
   readonly observer: RunObserver;
   readonly allowVacuous: boolean;
-  /** End the main phase at the first detected violation. The other phases follow as usual. */
+  /** End the trials at the first detected violation. The final phase follows as usual. */
   readonly failFast?: boolean;
   /** Which link messages to keep: those around a violation (default), all (the latest 131,072), or none. */
   readonly messages?: MessageRetention;
@@ -100,10 +100,7 @@ export async function run(runnable: RunnableTest, options: RunOptions): Promise<
     if (info.logs !== "none") hideSecretsInLogs(dir);
   }
   observer.phase("check", dir);
-  const judged = await judgeRun(
-    { dir, config, schedule, messages, readActivity },
-    { ...options, checkers: runnable.checkers },
-  );
+  const judged = await judgeRun({ dir, config, messages, readActivity }, { ...options, checkers: runnable.checkers });
   if (info.logs === "failures") {
     for (const { node, text } of judged.logs) observer.warning(`${node} logged a failure: ${text.split("\n")[0]}`);
     const left = judged.verdict.status === "valid" ? ((await database.removeKeys?.(keyPrefix)) ?? null) : null;
@@ -133,22 +130,22 @@ async function record(
   options: RunOptions,
 ): Promise<readonly RecordedMessage[]> {
   const { observer, signal } = options;
-  const endMainPhase = new AbortController();
+  const endTrials = new AbortController();
   const capture = new MessageCapture(cluster.messageLog ?? NO_MESSAGES);
   const watch = watchForViolation((violation) => {
     capture.keepRecent();
     observer.violation(violation);
-    if (options.failFast === true && config.claims.includes("linearizable")) endMainPhase.abort();
+    if (options.failFast === true && config.claims.includes("linearizable")) endTrials.abort();
   });
   // The online check supports registers only.
   const listener = isRegister(config.workload) ? watch : null;
   const { time } = cluster;
-  const onFailure = (): void => endMainPhase.abort();
+  const onFailure = (): void => endTrials.abort();
   const history = new HistoryWriter(join(dir, RUN_FILES.history), { listener, time, onFailure });
   const stopActivity = activity?.start(dir, () => history.now());
   const progress = setInterval(() => observer.progress(history.counts), PROGRESS_MS).unref();
   try {
-    const control = { journal, signal, endMainPhase: endMainPhase.signal, observer };
+    const control = { journal, signal, endTrials: endTrials.signal, observer };
     const phases = runPhases({ ...runnable, cluster, clients, exits, data, history, ...control });
     await (cluster.drive?.(phases) ?? phases);
     const { earlier = [], shared = [] } = cluster.inspectFiles?.() ?? {};
@@ -187,7 +184,7 @@ export async function runInMemory(runnable: RunnableTest, checks: CheckOptions):
   });
   const events: HistoryEvent[] = [];
   const writer = new HistoryWriter(null, { listener: (event) => events.push(event), time: cluster.time });
-  const phases = runPhases({ ...runnable, ...control, cluster, clients, history: writer, endMainPhase: signal });
+  const phases = runPhases({ ...runnable, ...control, cluster, clients, history: writer, endTrials: signal });
   await (cluster.drive?.(phases) ?? phases);
   const history = pairEvents(events);
   return { config: test, history, verdict: judgeHistory(history, createJudgeOptions(test, { ...checks, checkers })) };

@@ -66,7 +66,7 @@ const POLL_MS = 20;
 export async function runTrial(context: TrialContext, trial: TimedTrial): Promise<boolean> {
   const { test, history, tracker, pacer, threads, time, signal, observer, startNs } = context;
   const [stopClients, clientsEnded] = [new AbortController(), new AbortController()];
-  const endEarly = AbortSignal.any([signal, context.endMainPhase, clientsEnded.signal]);
+  const endEarly = AbortSignal.any([signal, context.endTrials, clientsEnded.signal]);
   const { name, faults } = await aimAtLeader(context, trial);
   history.record("trial", { name, ...(trial.load !== undefined && { isFullSpeed: true }) });
   observer.phase("run", name);

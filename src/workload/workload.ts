@@ -57,7 +57,7 @@ export interface WorkloadParameters {
   readonly concurrency: number;
   /** The number of nodes that the threads are assigned to, in turn. Default: each thread has its own. */
   readonly homes?: number;
-  /** How long the main phase lasts. Default: not known. */
+  /** How long the trials last. Default: not known. */
   readonly timeLimitMs?: number;
 }
 

@@ -9,7 +9,7 @@ import { brokenRun, hostileTransactions, ringRun } from "../report/transactions.
 
 const STYLE = { colour: false, columns: 80 };
 const summarize = (run: { readonly history: History; readonly verdict: RunVerdict }): string =>
-  formatSummary(run.verdict, describeViolations({ config: null, schedule: null, title: "", ...run }), STYLE);
+  formatSummary(run.verdict, describeViolations({ config: null, title: "", ...run }), STYLE);
 
 const OPTIONS = { plannedFaults: [], allowVacuous: true, convergenceTimeoutMs: 0 };
 

@@ -33,7 +33,7 @@ export async function simulateEvents(
   const events: HistoryEvent[] = [];
   const history = new HistoryWriter(null, { listener: (event) => events.push(event), time: cluster.time });
   const { signal } = new AbortController();
-  const control = { journal: NO_UNDO_JOURNAL, signal, endMainPhase: signal, observer: SILENT_OBSERVER };
+  const control = { journal: NO_UNDO_JOURNAL, signal, endTrials: signal, observer: SILENT_OBSERVER };
   const clients = wrap(describeClients({ ...store, timeoutMs }, cluster), history);
   prepare?.(cluster, history);
   await cluster.drive(runPhases({ ...runnable, cluster, clients, history, ...control }));

@@ -10,7 +10,7 @@ import type { ConvergenceDetails } from "../../checker/run/convergence-details.j
 import { measurePerformance } from "../../checker/run/performance.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
 import type { Verdict } from "../../checker/verdict.js";
-import type { FaultSchedule, RunConfig } from "../../src/core/test-spec.js";
+import type { RunConfig } from "../../src/core/test-spec.js";
 import { describeReferenceStore } from "../../src/reference/reference.js";
 import { configureStore } from "../../src/reference/settings.js";
 import type { ReportInput, RunVerdict } from "../../src/report/report.js";
@@ -179,51 +179,6 @@ export const CONFIG: RunConfig = {
   claims: ["linearizable"],
   command:
     "kvtest run --workload register --mode quorum --read-quorum 1 --write-quorum 1 --nemesis partition,kill,pause --seed 7 --time-limit 30",
-};
-
-const PLAN: FaultSchedule = {
-  format: 1,
-  faults: [
-    {
-      id: "f1",
-      atMs: 4000,
-      forMs: 3500,
-      fault: {
-        f: "partition",
-        shape: "one",
-        grudge: { n1: ["n2", "n3", "n4", "n5"], n2: ["n1"], n3: ["n1"], n4: ["n1"], n5: ["n1"] },
-      },
-    },
-    { id: "f2", atMs: 10_000, forMs: 2000, fault: { f: "kill", who: ["n3"] } },
-    {
-      id: "f3",
-      atMs: 11_000,
-      forMs: 4000,
-      fault: {
-        f: "partition",
-        shape: "halves",
-        grudge: {
-          n1: ["n3", "n4", "n5"],
-          n2: ["n3", "n4", "n5"],
-          n3: ["n1", "n2"],
-          n4: ["n1", "n2"],
-          n5: ["n1", "n2"],
-        },
-      },
-    },
-    { id: "f4", atMs: 18_000, forMs: 1500, fault: { f: "pause", who: "leader" } },
-    {
-      id: "f5",
-      atMs: 22_000,
-      forMs: 3500,
-      fault: {
-        f: "partition",
-        shape: "bridge",
-        grudge: { n1: ["n4", "n5"], n2: ["n4", "n5"], n4: ["n1", "n2"], n5: ["n1", "n2"] },
-      },
-    },
-    { id: "f6", atMs: 31_000, forMs: 2000, fault: { f: "kill", who: ["n1"] } },
-  ],
 };
 
 /** Creates a counterexample from operations of the history: a read returns a value that was overwritten before. */
@@ -396,7 +351,6 @@ export const invalidRun = (operations = 15_000): ReportInput => {
   const because = linearizable.counterexamples[0]?.because ?? "";
   return {
     config: CONFIG,
-    schedule: PLAN,
     history,
     title: "history.jsonl",
     verdict: runVerdict("invalid", `Not linearizable on 3 of 5 keys. ${because}`, [
@@ -440,7 +394,6 @@ export const validRun = (): ReportInput => {
       nemesis: { faults: ["partition", "kill"], partitions: ["halves"], intervalMs: 4000 },
       claims: ["linearizable", "converges"],
     },
-    schedule: null,
     history,
     title: "",
     verdict: runVerdict(
@@ -484,7 +437,6 @@ export const unknownRun = (): ReportInput => ({
 
 export const emptyRun = (): ReportInput => ({
   config: CONFIG,
-  schedule: null,
   title: "",
   history: { operations: [], faults: [], events: 0 },
   verdict: runVerdict("unknown", "The history is empty.", []),
@@ -494,7 +446,6 @@ export const foreignRun = (): ReportInput => {
   const history = makeHistory({ operations: 400, seconds: 2, clients: 5 });
   return {
     config: null,
-    schedule: null,
     history,
     title: "etcd-register.edn",
     verdict: runVerdict("valid", "All keys are linearizable.", [
@@ -529,7 +480,6 @@ export const hostileRun = (): ReportInput => {
   const linearizable = counterexampleIn(history, 0.5);
   return {
     config: { ...CONFIG, id: HOSTILE, version: HOSTILE, startedAt: HOSTILE, nodes, command: `kvtest run ${HOSTILE}` },
-    schedule: null,
     history,
     title: HOSTILE,
     verdict: runVerdict(

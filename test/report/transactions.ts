@@ -38,7 +38,6 @@ const checkTransactions = (
 /** Returns the input that `kvtest check` would pass to the report. */
 const toReportInput = (history: History, isolation: Verdict<unknown>): ReportInput => ({
   config: null,
-  schedule: null,
   history,
   title: "transactions.jsonl",
   verdict: runVerdict(

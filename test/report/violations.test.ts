@@ -50,7 +50,6 @@ const inputOf = (history: History, messages: readonly RecordedMessage[] = []): R
   const options = { claims: ["linearizable"], plannedFaults: [], allowVacuous: true, convergenceTimeoutMs: 0 } as const;
   return {
     config: configWith(PROTOCOL),
-    schedule: null,
     history,
     verdict: judgeHistory(history, options),
     messages,
@@ -227,7 +226,7 @@ function checkTransactions(level: string, ...events: readonly (readonly [number,
   if (!read.ok) throw new Error(JSON.stringify(read.problems));
   const workload = { name: "rw-register", consistency: [level] } as const;
   const verdict = judgeHistory(read.history, { claims: ["isolation"], workload, allowVacuous: true });
-  return { config: null, schedule: null, history: read.history, verdict, title: "" };
+  return { config: null, history: read.history, verdict, title: "" };
 }
 
 const describeTransactions = (...args: Parameters<typeof checkTransactions>) =>

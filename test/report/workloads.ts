@@ -30,7 +30,6 @@ const createHistory = (all: readonly Call[]): History =>
 
 const toReportInput = (history: History, result: Verdict<unknown>): ReportInput => ({
   config: null,
-  schedule: null,
   history,
   title: `${result.checker}.jsonl`,
   verdict: runVerdict(

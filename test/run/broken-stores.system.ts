@@ -108,7 +108,11 @@ async function runGate(
 ) {
   const dir = freshDir();
   const args = [join(import.meta.dirname, "gate-store.mjs"), "{name}", "{port}", "{data}", "{peers}"];
-  const http = { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}", body: "{value}" } };
+  const http = {
+    read: { path: "/kv/{key}" },
+    write: { path: "/kv/{key}", body: "{value}" },
+    delete: { path: "/kv/{key}" },
+  };
   const database = {
     name: "store",
     start: { command: "node", args },
@@ -117,7 +121,10 @@ async function runGate(
     run: { timeout: "2s" },
   };
   writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify({ database, run: { rate: 200 } }));
-  return runInProject(dir, ["ci", "--quiet", "--seed", "1", "--only", trial], env);
+  const result = await runInProject(dir, ["ci", "--quiet", "--seed", "1", "--only", trial], env);
+  const again = await runInProject(dir, ["check", "runs/latest"]);
+  expect(again.exitCode, again.output).toBe(result.exitCode);
+  return result;
 }
 
 describe.concurrent("a defect that needs a certain situation", () => {

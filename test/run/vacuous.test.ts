@@ -41,7 +41,7 @@ async function runWith(fault: Fault, system?: System): Promise<(allowVacuous: bo
   const quiet = {
     journal: NO_UNDO_JOURNAL,
     signal,
-    endMainPhase: signal,
+    endTrials: signal,
     observer: SILENT_OBSERVER,
   };
   await cluster.drive(

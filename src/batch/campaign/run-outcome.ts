@@ -38,7 +38,7 @@ export const exercised = z.object({
   restarts: z.int().nonnegative(),
   /** Null: not measured. */
   leaderChanges: z.int().nonnegative().nullable(),
-  /** Operations of the main phase, and those of them that succeeded. */
+  /** Operations of the trials, and those of them that succeeded. */
   operations: z.int().nonnegative(),
   succeeded: z.int().nonnegative(),
 });
@@ -103,7 +103,7 @@ export function summarizeOutcome({ config, history, verdict }: JudgedHistory): R
       .map(({ checker }) => {
         const only = { ...verdict, claims: [checker] };
         // Every refuted claim has a violation.
-        const first = describeViolations({ config: null, schedule: null, history, verdict: only, title: "" })[0]!;
+        const first = describeViolations({ config: null, history, verdict: only, title: "" })[0]!;
         const { title, cause, picture } = describeFinding(first, claimed, PICTURE_COLUMNS);
         return { checker, title, cause, picture: [...picture] };
       }),

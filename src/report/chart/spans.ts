@@ -1,9 +1,7 @@
-/** Combines the begin and end events of faults in a history with their planned schedule. */
+/** Combines the begin and end events of faults in a history. */
 
 import type { FaultEvent, Json } from "../../../checker/history/event.js";
 import type { History } from "../../../checker/history/operation.js";
-import type { Fault } from "../../../nemesis/fault.js";
-import type { FaultSchedule } from "../../core/test-spec.js";
 
 export interface RecordedFault {
   readonly id: string;
@@ -11,18 +9,15 @@ export interface RecordedFault {
   readonly begin: FaultEvent;
   /** null: it never ended. */
   readonly end: FaultEvent | null;
-  /** As planned; null without a schedule for it. */
-  readonly planned: Fault | null;
   /** What was done, as recorded at its begin, and the evidence recorded at its end. */
   readonly done: Json;
   readonly evidence: Json;
 }
 
 /** In the order of their begin events. Ends without a begin are ignored. */
-export const collectFaults = (history: History, schedule: FaultSchedule | null): readonly RecordedFault[] => {
+export const collectFaults = (history: History): readonly RecordedFault[] => {
   const ends = new Map<string, FaultEvent>();
   for (const event of history.faults) if (event.phase === "end") ends.set(event.fault, event);
-  const plans = new Map(schedule?.faults.map((fault) => [fault.id, fault.fault]));
   return history.faults
     .filter((event) => event.phase === "begin")
     .map((begin) => {
@@ -32,7 +27,6 @@ export const collectFaults = (history: History, schedule: FaultSchedule | null):
         kind: begin.f,
         begin,
         end: end !== null && end.index > begin.index ? end : null,
-        planned: plans.get(begin.fault) ?? null,
         done: begin.value,
         evidence: end?.value ?? null,
       };

@@ -42,7 +42,6 @@ const check = async ({ name, bytes, workload, map, initial }: CheckRequest): Pro
   send({ kind: "progress", words: "Drawing" });
   const { body, payload, packed } = await renderReportParts({
     config: null,
-    schedule: null,
     history,
     verdict,
     title: name,
