@@ -96,12 +96,17 @@ export function createProcessTarget(
   const kill = async (): Promise<void> => {
     isPaused = false;
     const stops = recordStops(journal);
+    const record = (found: readonly ProcessInfo[]): readonly ProcessInfo[] => {
+      // A journal that cannot be written must not keep processes alive.
+      tryTo(() => stops.add(found));
+      return found;
+    };
     // A kill that follows a write must leave no time to finish it.
-    const first = stops.add(await listKnown());
+    const first = record(await listKnown());
     sendSignal(first, "SIGSTOP");
     // Some of them may have left the set.
-    await killProcesses(async () => stops.add(await listAll())).finally(() => sendSignal(first, "SIGCONT"));
-    stops.end();
+    await killProcesses(async () => record(await listAll())).finally(() => sendSignal(first, "SIGCONT"));
+    tryTo(() => stops.end());
   };
   return {
     name,
@@ -125,6 +130,14 @@ export function createProcessTarget(
     starve: (limit) => throttle.setLimit(limit),
     starvedMs: async () => throttle.throttledMs(),
   };
+}
+
+function tryTo(write: () => unknown): void {
+  try {
+    write();
+  } catch {
+    // The processes end in any case, so there is nothing to heal.
+  }
 }
 
 let ownGroup: Promise<number | null> | null = null;

@@ -72,6 +72,7 @@ export async function openUndoJournal(file: string, { run }: { readonly run?: st
   write({ journal: 1, owner: { pid: process.pid, startTicks: own?.startTicks ?? 0 }, run });
   return {
     begin(undo) {
+      if (!isOpen) throw new Error(`${file} is closed`);
       last += 1;
       write({ n: last, begun: undo });
       return last;

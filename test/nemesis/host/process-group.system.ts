@@ -55,6 +55,14 @@ test("a kill records the processes that it stops first, so that a crash in betwe
   expect(readUndoJournal(file).open).toEqual([]);
 });
 
+test("a kill does not depend on the journal", async () => {
+  const journal = await openUndoJournal(join(freshDir(), "journal.jsonl"));
+  journal.close();
+  const target = createProcessGroupTarget("n1", spawnGroup().pid, { journal });
+  await target.kill();
+  await waitUntil("it is gone", async () => (await target.state()) === "gone");
+});
+
 test("signals reach every process of the group, and the group is gone only after its last process", async () => {
   const child = spawnGroup("sh", ["-c", "sleep 60 & sleep 60 & wait"]);
   const target = createProcessGroupTarget("n1", child.pid);
