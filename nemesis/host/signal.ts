@@ -8,11 +8,13 @@ import type { UndoJournal } from "./undo-journal.js";
 export function recordStops(journal: UndoJournal) {
   const recorded = new Set<string>();
   const entries: number[] = [];
+  const identify = ({ pid, startTicks }: ProcessId): string => `${pid} ${startTicks}`;
   return {
     add<T extends ProcessId>(list: readonly T[]): readonly T[] {
       const processes = list
-        .map(({ pid, startTicks }) => ({ pid, startTicks }))
-        .filter(({ pid, startTicks }) => recorded.size < recorded.add(`${pid} ${startTicks}`).size);
+        .filter((one) => !recorded.has(identify(one)))
+        .map(({ pid, startTicks }) => ({ pid, startTicks }));
+      for (const one of processes) recorded.add(identify(one));
       if (processes.length > 0) entries.push(journal.begin({ undo: "continue", processes }));
       return list;
     },
