@@ -42,7 +42,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "report",
-    summary: "create the report of a run; list or compare runs",
+    summary: "create the report of a run, or list all runs",
     load: async () => (await import("./report-command.js")).reportCommand(),
   },
   {

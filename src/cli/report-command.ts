@@ -1,4 +1,4 @@
-/** `kvtest report`: creates the report of a run or history, or a page that checks histories in the browser; lists and compares runs. */
+/** `kvtest report`: creates the report of a run or history, or a page that checks histories in the browser; lists runs. */
 
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -10,9 +10,8 @@ import { listRuns, type RunSummary, RUN_FILES, isDirectory } from "../run/archiv
 import { writeFileAtomically } from "../run/create-run.js";
 import { findHistory } from "../run/run-directory.js";
 import { UsageError, warn } from "./exit.js";
-import { allowOnly, listGivenOptions } from "./given-options.js";
+import { allowOnly } from "./given-options.js";
 import { openReport } from "./open-report.js";
-import { printComparison } from "./report-compare.js";
 import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
 import { writeReport } from "./write-report.js";
 
@@ -27,52 +26,33 @@ interface Flags {
 export function reportCommand(): Command {
   return new Command("report")
     .argument("[path]", "a run directory or a history; with --list, the directory with all runs")
-    .argument("[other]", "a second run directory, to compare the two")
     .option("--out <file>", "page to write (default: report.html in the run directory, or next to the history)")
     .option("--open", "open the page in a browser")
     .option("--viewer", "create a page that checks histories in the browser, with this history or empty")
     .option("--list", "list all runs, newest first")
-    .option("--json", "with --list or two runs: print JSON")
+    .option("--json", "with --list: print JSON")
     .addHelpText(
       "after",
       `
 Examples:
   kvtest report runs/latest --open
   kvtest report history.jsonl --out page.html
-  kvtest report runs/monday runs/tuesday --out compare.html
   kvtest report --list
   kvtest report --viewer --out viewer.html
 
 Every run also updates runs/index.html, which lists all runs.
-
-In a comparison, * marks the better value unless its run is invalid. Single runs
-vary by chance; use kvtest sweep --runs for measurements.`,
+To compare settings, use kvtest sweep.`,
     )
     .action(report);
 }
 
-async function report(
-  path: string | undefined,
-  other: string | undefined,
-  flags: Flags,
-  command: Command,
-): Promise<void> {
+async function report(path: string | undefined, flags: Flags, command: Command): Promise<void> {
   allowOnly(command, "list", ["json"]);
-  const given = listGivenOptions(command);
-  const problems = given.flatMap((name) => {
-    if (other === undefined) return name === "json" && flags.list !== true ? "--json requires --list or two runs" : [];
-    if (name === "open" && flags.out === undefined) return "--open with two runs requires --out";
-    return ["list", "viewer"].includes(name) ? `--${name} cannot be combined with two paths` : [];
-  });
-  if (problems.length > 0) throw new UsageError("invalid options:", problems);
   if (flags.list === true) return printRuns(path ?? "runs", flags.json === true);
-  let file = flags.out;
-  if (path !== undefined && other !== undefined) await printComparison([path, other], file, flags.json === true);
-  else {
-    file = flags.viewer === true ? await writeViewer(path, flags) : await checkAndWriteReport(path, flags);
-    process.stdout.write(`${file}\n`);
-  }
-  if (flags.open === true && file !== undefined) await openReport(file);
+  if (flags.json === true) throw new UsageError("invalid options:", ["--json requires --list"]);
+  const file = flags.viewer === true ? await writeViewer(path, flags) : await checkAndWriteReport(path, flags);
+  process.stdout.write(`${file}\n`);
+  if (flags.open === true) await openReport(file);
 }
 
 async function checkAndWriteReport(path = join("runs", "latest"), flags: Flags): Promise<string> {

@@ -1,4 +1,4 @@
-/** The parts of the pages about many runs: sweeps, campaigns and comparisons. They need no script. */
+/** The parts of the pages about many runs: sweeps and campaigns. They need no script. */
 
 import type { Validity } from "../../checker/verdict.js";
 import { type Content, html, type Html } from "./chart/html.js";
@@ -10,8 +10,8 @@ export interface ExperimentPage {
   /** The command, such as "campaign". */
   readonly kind: string;
   readonly name: string;
-  /** The result in one or two words, with the icon of a verdict; null: there is nothing to decide. */
-  readonly status: Validity | null;
+  /** The result in one or two words, with the icon of a verdict. */
+  readonly status: Validity;
   readonly title: Content;
   readonly cause: Content;
   /** Numbers below the result, such as the number of runs. */
@@ -24,7 +24,7 @@ export function renderExperimentPage(page: ExperimentPage): string {
   const body = html`${renderHeader(html`${kind} · ${name}`)}
 <main class="runs">
 <header>
-<h1${status === null ? null : html` class="${status}"`}>${status === null ? null : renderVerdictIcon(status)}<span>${title}</span></h1>
+<h1 class="${status}">${renderVerdictIcon(status)}<span>${title}</span></h1>
 <div class="because">${cause}</div>
 <p class="note">${facts.map((fact, i) => html`${i === 0 ? "" : " · "}${fact}`)}</p>
 </header>

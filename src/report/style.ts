@@ -272,10 +272,7 @@ ${[...COLOURS_OF_LIGHT.keys()].map((colour) => `.swatch.${colour}{color:var(--${
 .because{font-size:18px;max-width:70ch;margin:8px 0 12px}
 .because .more{font-size:16px}
 .verdict{display:inline-flex;align-items:center;gap:7px;font-weight:600;white-space:nowrap}
-.plain li,.pair li{padding:3px 0}
-.pair b{display:inline-block;width:1.6em}
-.better{font-weight:600}
-.better::before{content:"✓ ";color:var(--good)}
+.plain li{padding:3px 0}
 pre.diagram{white-space:pre;overflow-x:auto}
 figure{margin:18px 0 0;min-width:0}
 .charts{display:grid;grid-template-columns:repeat(auto-fit,minmax(min(100%,440px),1fr));gap:0 48px}

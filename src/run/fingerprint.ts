@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { closeSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { RUN_FILES } from "./files.js";
-import { openRegularFile, readVerdict, type StoredVerdict } from "./run-directory.js";
+import { openRegularFile, readVerdict } from "./run-directory.js";
 import { errorMessage } from "../../checker/base/text.js";
 
 const CHUNK_BYTES = 1 << 20;
@@ -23,8 +23,8 @@ export function hashFile(file: string): string {
 }
 
 /** Describes how the history differs from the one that `verdict.json` is about; null: it does not, or there is no verdict. */
-export function describeChangedHistory(dir: string, verdict: StoredVerdict | null = readVerdict(dir)): string | null {
-  const judged = verdict?.history;
+export function describeChangedHistory(dir: string): string | null {
+  const judged = readVerdict(dir)?.history;
   if (judged === undefined) return null;
   const file = join(dir, RUN_FILES.history);
   try {

@@ -46,7 +46,6 @@ const COMMANDS = {
   ],
   check: (dir: string) => ["check", dir],
   report: (dir: string) => ["report", dir],
-  compare: (dir: string) => ["report", dir, original],
 } as const;
 type Command = keyof typeof COMMANDS;
 
@@ -61,7 +60,7 @@ async function expectRejected(dir: string, commands: readonly Command[]): Promis
   return output;
 }
 
-const READS_CONFIG: readonly Command[] = ["shrink", "like", "check", "report", "compare"];
+const READS_CONFIG: readonly Command[] = ["shrink", "like", "check", "report"];
 
 test("a node name that is a path is rejected, and the directory at that path is not deleted", async () => {
   const dir = forgeRun("config.json", { nodes: ["n1", "n2", "../../precious"] });
@@ -154,15 +153,15 @@ describe("unusual files", () => {
   });
 });
 
-test("check, report and compare warn if the history has changed since it was checked", async () => {
+test("check and report warn if the history has changed since it was checked", async () => {
   const dir = forgeRun("config.json", {});
-  for (const command of ["check", "report", "compare"] as const) {
+  for (const command of ["check", "report"] as const) {
     const { stderr } = await kvtestHere(COMMANDS[command](dir));
     expect(stderr, command).not.toContain("has changed");
   }
   const file = join(dir, "history.jsonl");
   writeFileSync(file, readFileSync(file, "utf8").replace('"value":1', '"value":2'));
-  for (const command of ["check", "report", "compare"] as const) {
+  for (const command of ["check", "report"] as const) {
     const { stderr } = await kvtestHere(COMMANDS[command](dir));
     expect(stderr, command).toContain("history.jsonl has changed since verdict.json was written");
   }
