@@ -1,5 +1,5 @@
 /**
- * Checks a history that kvtest did not record itself. The command line, the matchers and the viewer all go through here, so
+ * Checks a history that kvtest did not record itself. The command line and the matchers both go through here, so
  * that a file has one verdict.
  */
 

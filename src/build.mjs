@@ -1,4 +1,4 @@
-// Builds all JavaScript of the package: its programs and exports, the scripts of pages, and the programs for remote hosts.
+// Builds all JavaScript of the package: its programs and exports, the script of the report, and the programs for remote hosts.
 // The compiler only checks types and writes declarations. `--modules` also writes every module by itself, for benchmarks.
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -7,32 +7,25 @@ import { build } from "esbuild";
 
 const fromRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 
-const SCRIPTS = {
-  page: "src/report/page/main.ts",
-  viewer: "src/report/page/viewer.ts",
-  checker: "src/report/page/worker.ts",
-};
-
 /** The files in all bundles. */
 const bundled = new Set();
 const note = ({ metafile }) => {
   for (const file of Object.keys(metafile.inputs)) bundled.add(file);
 };
 
-for (const [name, entry] of Object.entries(SCRIPTS))
-  note(
-    await build({
-      entryPoints: [fromRoot(entry)],
-      outfile: fromRoot(`dist/src/report/${name}.bundle.js`),
-      bundle: true,
-      minify: true,
-      format: "iife",
-      target: "es2022",
-      legalComments: "none",
-      metafile: true,
-      logLevel: "warning",
-    }),
-  );
+note(
+  await build({
+    entryPoints: [fromRoot("src/report/page/main.ts")],
+    outfile: fromRoot("dist/src/report/page.bundle.js"),
+    bundle: true,
+    minify: true,
+    format: "iife",
+    target: "es2022",
+    legalComments: "none",
+    metafile: true,
+    logLevel: "warning",
+  }),
+);
 
 /** The programs and the package's exports. */
 const ENTRY_POINTS = [

@@ -1,14 +1,10 @@
-/** `kvtest report`: creates the report of a run or history, or a page that checks histories in the browser; lists runs. */
+/** `kvtest report`: creates the report of a run or history, or lists all runs. */
 
-import { existsSync, readFileSync, statSync } from "node:fs";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { Command } from "commander";
 import { checkEverything } from "../run/check-path.js";
 import { truncate } from "../report/chart/format.js";
-import { type EmbeddedHistory, renderViewer } from "../report/viewer.js";
 import { listRuns, type RunSummary, RUN_FILES, isDirectory } from "../run/archive.js";
-import { writeFileAtomically } from "../run/create-run.js";
-import { findHistory } from "../run/run-directory.js";
 import { UsageError, warn } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { openReport } from "./open-report.js";
@@ -18,7 +14,6 @@ import { writeReport } from "./write-report.js";
 interface Flags {
   readonly out?: string;
   readonly open?: boolean;
-  readonly viewer?: boolean;
   readonly list?: boolean;
   readonly json?: boolean;
 }
@@ -28,7 +23,6 @@ export function reportCommand(): Command {
     .argument("[path]", "a run directory or a history; with --list, the directory with all runs")
     .option("--out <file>", "page to write (default: report.html in the run directory, or next to the history)")
     .option("--open", "open the page in a browser")
-    .option("--viewer", "create a page that checks histories in the browser, with this history or empty")
     .option("--list", "list all runs, newest first")
     .option("--json", "with --list: print JSON")
     .addHelpText(
@@ -38,7 +32,6 @@ Examples:
   kvtest report runs/latest --open
   kvtest report history.jsonl --out page.html
   kvtest report --list
-  kvtest report --viewer --out viewer.html
 
 Every run also updates runs/index.html, which lists all runs.
 To compare settings, use kvtest sweep.`,
@@ -50,7 +43,7 @@ async function report(path: string | undefined, flags: Flags, command: Command):
   allowOnly(command, "list", ["json"]);
   if (flags.list === true) return printRuns(path ?? "runs", flags.json === true);
   if (flags.json === true) throw new UsageError("invalid options:", ["--json requires --list"]);
-  const file = flags.viewer === true ? await writeViewer(path, flags) : await checkAndWriteReport(path, flags);
+  const file = await checkAndWriteReport(path, flags);
   process.stdout.write(`${file}\n`);
   if (flags.open === true) await openReport(file);
 }
@@ -63,29 +56,6 @@ async function checkAndWriteReport(path = join("runs", "latest"), flags: Flags):
   const file = flags.out ?? (isRun ? join(path, RUN_FILES.report) : `${path}.html`);
   await writeReport(file, path, result);
   return file;
-}
-
-async function writeViewer(path: string | undefined, flags: Flags): Promise<string> {
-  const history = path === undefined ? null : readEmbedded(path);
-  const file = flags.out ?? (path === undefined ? "kvtest-viewer.html" : `${path.replace(/\/+$/, "")}.view.html`);
-  writeFileAtomically(file, await renderViewer(history));
-  return file;
-}
-
-/** Browsers take too long to open larger pages. */
-const BYTES_MAX = 256 * 2 ** 20;
-
-function readEmbedded(path: string): EmbeddedHistory {
-  const history = existsSync(path) && isDirectory(path) ? findHistory(path) : { ok: true as const, value: path };
-  if (!history.ok) throw new UsageError("cannot create the viewer:", history.problems);
-  const file = history.value;
-  if (!existsSync(file)) throw new UsageError("cannot create the viewer:", [`${file}: no such file`]);
-  const { size } = statSync(file);
-  if (size > BYTES_MAX)
-    throw new UsageError("cannot create the viewer:", [
-      `${file}: ${(size / 1e6).toFixed(0)} MB is too large for a page; use kvtest check`,
-    ]);
-  return { name: basename(path), bytes: readFileSync(file) };
 }
 
 function printRuns(dir: string, isJson: boolean): void {

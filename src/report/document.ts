@@ -8,13 +8,11 @@ export interface DocumentParts {
   readonly title: string;
   readonly body: Html;
   readonly script?: string;
-  /** Whether the script starts a worker. That inherits the policy, so it cannot use the network either. */
-  readonly hasWorker?: boolean;
 }
 
-export function renderDocument({ title, body, script, hasWorker = false }: DocumentParts): string {
+export function renderDocument({ title, body, script }: DocumentParts): string {
   const code = script === undefined ? null : escapeScript(script);
-  const scripts = `${code === null ? "" : `script-src ${hash(code)}; `}${hasWorker ? "worker-src blob:; " : ""}`;
+  const scripts = code === null ? "" : `script-src ${hash(code)}; `;
   const policy = `default-src 'none'; ${scripts}style-src ${hash(STYLE)}; img-src data:; base-uri 'none'; form-action 'none'`;
   return html`<!doctype html>
 <html lang="en">
@@ -38,5 +36,4 @@ ${code === null ? null : html`<script>${trusted(code)}</script>`}
 const hash = (text: string): string => `'sha256-${createHash("sha256").update(text, "utf8").digest("base64")}'`;
 
 /** Escapes a script for use in a script element, which must not end early. */
-export const escapeScript = (script: string): string =>
-  script.replace(/<\/script/gi, "<\\/script").replace(/<!--/g, "<\\!--");
+const escapeScript = (script: string): string => script.replace(/<\/script/gi, "<\\/script").replace(/<!--/g, "<\\!--");

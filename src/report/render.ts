@@ -1,4 +1,4 @@
-/** Renders the body and the data of a report page. Pure: used by Node and by the viewer. */
+/** Renders the body and the data of a report page. Pure. */
 
 import { formatCount } from "../../checker/base/text.js";
 import { measurePerformance } from "../../checker/run/performance.js";

@@ -1,8 +1,9 @@
 /** Renders config, faults, history and verdict as one self-contained HTML page. The caller writes the file. */
 
+import { readFile } from "node:fs/promises";
 import { promisify } from "node:util";
 import { deflateRaw } from "node:zlib";
-import { readBundle } from "./bundle.js";
+import { packageFile } from "../../nemesis/host/package-file.js";
 import { truncate } from "./chart/format.js";
 import { html, jsonInScript } from "./chart/html.js";
 import { renderDocument } from "./document.js";
@@ -17,7 +18,8 @@ export type { ReportInput, RunVerdict };
  * @throws Error if the page's script was not built (`npm run build`)
  */
 export const renderReport = async (input: ReportInput): Promise<string> => {
-  const [{ body, payload, packed }, script] = await Promise.all([renderReportParts(input), readBundle("page")]);
+  const { body, payload, packed } = await renderReportParts(input);
+  const script = await readFile(packageFile("dist/src/report/page.bundle.js"), "utf8");
   const columns = await promisify(deflateRaw)(packed.bytes);
   const subject = payload.violations[0]?.violation.title ?? payload.summary.title;
   return renderDocument({

@@ -235,15 +235,6 @@ ${[...COLOURS_OF_LIGHT.keys()].map((colour) => `.swatch.${colour}{color:var(--${
 .figures tr>*{padding:3px 0 3px 20px;max-width:none;text-align:right;border-bottom:1px solid var(--line)}
 .figures tr>:first-child{padding:3px 6px 3px 0;text-align:left;color:var(--ink);position:sticky;left:0;background:var(--bg)}
 
-
-/* The viewer. The report appears below it. */
-.viewer{padding:14px 20px}
-.drop{border:2px dashed var(--edge);border-radius:10px;padding:20px;text-align:center;margin:12px 0}
-.drop.over{border-color:var(--focus);background:var(--soft)}
-.drop p{margin:4px 0}
-.choose{text-decoration:underline;cursor:pointer}
-.problems{color:var(--bad)}
-
 /* Pages about many runs. */
 .runs{max-width:1240px;margin:0 auto;padding:18px 20px 60px;font-size:14px}
 .runs h1{font-weight:700}

@@ -1,4 +1,4 @@
-/** `kvtest report --viewer` and `kvtest check --html`. */
+/** `kvtest report` and `kvtest check --html`. */
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,18 +9,6 @@ const dir = freshDir();
 const titleOf = (page: string): string => /<title>([^<]*)/.exec(readFileSync(page, "utf8"))?.[1] ?? "";
 
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
-
-test("report --viewer writes a page with or without a history, and prints its name", async () => {
-  const file = join(dir, "h.jsonl");
-  writeFileSync(file, '{"process":0,"type":"invoke","f":"write","value":1}\n');
-  const own = await kvtestHere(["report", "--viewer", file]);
-  expect(own.stdout.trim()).toBe(`${file}.view.html`);
-  expect(own.exitCode).toBe(0);
-  expect(readFileSync(`${file}.view.html`, "utf8")).toContain('id="own" data-name="h.jsonl"');
-  const empty = await kvtestHere(["report", "--viewer", "--out", join(dir, "empty.html")]);
-  expect(empty.exitCode).toBe(0);
-  expect(readFileSync(join(dir, "empty.html"), "utf8")).not.toContain('id="own"');
-});
 
 test("check --html writes the report of the same verdict, and keeps the exit code if it cannot", async () => {
   const file = join(dir, "stale.csv");
@@ -38,10 +26,10 @@ test("check --html writes the report of the same verdict, and keeps the exit cod
 });
 
 test("a missing history exits with 254, and no file is written", async () => {
-  const missing = await kvtestHere(["report", "--viewer", join(dir, "missing.jsonl")]);
+  const missing = await kvtestHere(["report", join(dir, "missing.jsonl")]);
   expect(missing.exitCode).toBe(254);
   expect(missing.stderr).toContain("missing.jsonl: no such file");
-  expect(existsSync(join(dir, "missing.jsonl.view.html"))).toBe(false);
+  expect(existsSync(join(dir, "missing.jsonl.html"))).toBe(false);
 });
 
 test("the title of a run's report names its database", async () => {

@@ -53,9 +53,7 @@ export const openBrowser = async (): Promise<Browser> => {
       page.on("dialog", (dialog) => complaints.push(`dialog: ${dialog.message()}`));
       page.on("request", (request) => {
         const [url = ""] = request.url().split("#");
-        // Blobs are in the memory of the page.
-        if (!url.startsWith("blob:") && (home.endsWith("/") ? !url.startsWith(home) : url !== home))
-          complaints.push(`request: ${url}`);
+        if (home.endsWith("/") ? !url.startsWith(home) : url !== home) complaints.push(`request: ${url}`);
       });
       await page.setViewportSize({ width, height: 900 });
       return { page, complaints };
@@ -69,26 +67,17 @@ export const openBrowser = async (): Promise<Browser> => {
 
 const AXE = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 
-/** Serious and critical accessibility problems, as `rule: elements`. */
-export const seriousFaults = (page: Page): Promise<readonly string[]> =>
-  findFaults(page, { impacts: ["serious", "critical"] });
-
 /**
- * Accessibility problems of any impact and by all rules, or only of the given ones. `within`: selector of the part of the
+ * Accessibility problems by all rules, or only of the given ones. `within`: selector of the part of the
  * page to look at. Default: all of it.
  */
 export const findFaults = async (
   page: Page,
-  {
-    within = "html",
-    impacts,
-    rules,
-  }: { readonly within?: string; readonly impacts?: readonly string[]; readonly rules?: readonly string[] } = {},
+  { within = "html", rules }: { readonly within?: string; readonly rules?: readonly string[] } = {},
 ): Promise<readonly string[]> => {
   // The content security policy of the page blocks additional script elements.
   if (!(await page.evaluate("'axe' in window"))) await page.evaluate(readFileSync(AXE, "utf8"));
   const options = { resultTypes: ["violations"], ...(rules === undefined ? {} : { runOnly: rules }) };
-  return page.evaluate(`((wanted) => axe.run(${JSON.stringify(within)}, ${JSON.stringify(options)}).then(({ violations }) => violations
-    .filter(({ impact }) => wanted === null || wanted.includes(impact))
-    .map(({ id, nodes }) => id + ": " + nodes.slice(0, 3).map(({ html, any }) => html.slice(0, 120) + " " + (any[0]?.message ?? "")).join(" | "))))(${JSON.stringify(impacts ?? null)})`);
+  return page.evaluate(`axe.run(${JSON.stringify(within)}, ${JSON.stringify(options)}).then(({ violations }) => violations
+    .map(({ id, nodes }) => id + ": " + nodes.slice(0, 3).map(({ html, any }) => html.slice(0, 120) + " " + (any[0]?.message ?? "")).join(" | ")))`);
 };

@@ -18,7 +18,7 @@ export const readPageData = async (): Promise<PageData> => {
 const textOf = (id: string): string => document.getElementById(id)?.textContent ?? "";
 
 /** Decompresses raw deflate data. */
-export const inflate = async (bytes: Uint8Array<ArrayBuffer>): Promise<Uint8Array<ArrayBuffer>> => {
+const inflate = async (bytes: Uint8Array<ArrayBuffer>): Promise<Uint8Array<ArrayBuffer>> => {
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate-raw"));
   return new Uint8Array(await new Response(stream).arrayBuffer());
 };

@@ -3,4 +3,4 @@
 import { readPageData } from "./data.js";
 import { showPage } from "./show.js";
 
-void readPageData().then((data) => showPage(data, new AbortController().signal));
+void readPageData().then(showPage);

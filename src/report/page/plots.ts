@@ -20,14 +20,13 @@ const DRAG_MIN = 4;
 export interface PlotOptions {
   readonly payload: Payload;
   readonly operations: Operations;
-  readonly signal: AbortSignal;
   readonly view: () => View;
   readonly zoomTo: (from: number, to: number) => void;
 }
 
 /** Returns a function to call after the range, filter, width or theme has changed. */
 export function showPlots(options: PlotOptions): () => void {
-  const { payload, operations, signal, view } = options;
+  const { payload, operations, view } = options;
   const { plots: specs } = payload;
   const box = document.getElementById("plots");
   if (specs === null || box === null) return () => {};
@@ -64,7 +63,7 @@ export function showPlots(options: PlotOptions): () => void {
     const main = clipToSpan(now, width, payload.span);
     for (const kind of OPERATION_KINDS) {
       const [latency, throughput] = ["latency", "throughput"].map((name) => document.getElementById(`${kind}-${name}`));
-      if (!latency || !throughput || signal.aborted) continue;
+      if (!latency || !throughput) continue;
       const rows = listRows(operations, now, kind);
       const points = listPoints(operations, rows, { view: now, width, extent });
       const percentiles = main === null ? [] : listPercentiles(operations, rows, { ...main, faults: payload.faults });
@@ -84,10 +83,6 @@ export function showPlots(options: PlotOptions): () => void {
 
   let timer: ReturnType<typeof setTimeout> | undefined;
   let drawing = Promise.resolve();
-  signal.addEventListener("abort", () => {
-    clearTimeout(timer);
-    for (const { plot } of drawn.values()) plot.finalize();
-  });
   listenToDrag(box, options, measureWidth);
   return () => {
     clearTimeout(timer);
@@ -110,7 +105,7 @@ function chooseLatencyScale({ count, duration, result }: Operations) {
   return { extent, ticks };
 }
 
-function listenToDrag(box: HTMLElement, { payload, signal, view, zoomTo }: PlotOptions, width: () => number): void {
+function listenToDrag(box: HTMLElement, { payload, view, zoomTo }: PlotOptions, width: () => number): void {
   const cursor = document.getElementById("plots-cursor") as HTMLElement;
   const positionOf = ({ clientX }: PointerEvent): number => clientX - box.getBoundingClientRect().left;
   const timeAt = (x: number): number => view().from + ((x - PADDING.left) / width()) * (view().to - view().from);
@@ -126,8 +121,8 @@ function listenToDrag(box: HTMLElement, { payload, signal, view, zoomTo }: PlotO
     cursor.style.width = `${Math.abs(x - (from ?? x))}px`;
   };
   for (const type of ["pointerdown", "pointermove", "pointerup", "pointercancel", "pointerleave"] as const)
-    box.addEventListener(type, follow, { signal });
-  box.addEventListener("dblclick", () => zoomTo(0, payload.seconds), { signal });
+    box.addEventListener(type, follow);
+  box.addEventListener("dblclick", () => zoomTo(0, payload.seconds));
 }
 
 /** Returns JSON. */

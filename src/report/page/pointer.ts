@@ -5,7 +5,6 @@ import type { View } from "./view.js";
 
 export interface PointerOptions {
   readonly timeline: Timeline;
-  readonly signal: AbortSignal;
   readonly seconds: number;
   readonly view: () => View;
   readonly zoomTo: (from: number, to: number) => void;
@@ -20,7 +19,7 @@ export interface PointerOptions {
 const CLICK = 4;
 
 export const listenToPointer = (options: PointerOptions): void => {
-  const { timeline, signal, view } = options;
+  const { timeline, view } = options;
   const plot = document.getElementById("plot") as HTMLCanvasElement;
   const tip = document.getElementById("tip") as HTMLElement;
   let drag: { readonly kind: "zoom" | "pan"; readonly from: number; last: number } | null = null;
@@ -35,56 +34,44 @@ export const listenToPointer = (options: PointerOptions): void => {
   };
   const timeAt = (x: number): number => view().from + (x / timeline.width) * (view().to - view().from);
 
-  plot.addEventListener(
-    "pointerdown",
-    (event) => {
-      const isPan = event.pointerType === "touch" || event.shiftKey || event.button === 1;
-      drag = { kind: isPan ? "pan" : "zoom", from: event.offsetX, last: event.offsetX };
-      plot.setPointerCapture(event.pointerId);
-      tip.hidden = true;
-    },
-    { signal },
-  );
-  plot.addEventListener(
-    "pointermove",
-    (event) => {
-      const { offsetX: x, offsetY: y } = event;
-      if (drag?.kind === "pan") {
-        options.pan(timeAt(drag.last) - timeAt(x));
-        drag.last = x;
-      }
-      showCursor(event.pointerType === "touch" ? null : x, drag?.kind === "zoom" ? drag.from : null);
-      const text = drag === null ? options.describe(timeline.hit(view(), x, y)) : null;
-      tip.hidden = text === null;
-      if (text === null) return;
-      tip.textContent = text;
-      const left = plot.offsetLeft + x + 14;
-      const room = (tip.parentElement?.clientWidth ?? 0) - 8;
-      tip.style.left = `${left + tip.offsetWidth > room ? Math.max(0, left - tip.offsetWidth - 26) : left}px`;
-      tip.style.top = `${Math.min(plot.offsetTop + plot.clientHeight - tip.offsetHeight, y + 44)}px`;
-    },
-    { signal },
-  );
-  plot.addEventListener(
-    "pointerup",
-    ({ offsetX: x, offsetY: y }) => {
-      const ended = drag;
-      drag = null;
-      if (ended === null) return;
-      showCursor(x, null);
-      if (Math.abs(x - ended.from) < CLICK) options.choose(timeline.hit(view(), x, y));
-      else if (ended.kind === "zoom") options.zoomTo(timeAt(Math.min(x, ended.from)), timeAt(Math.max(x, ended.from)));
-    },
-    { signal },
-  );
+  plot.addEventListener("pointerdown", (event) => {
+    const isPan = event.pointerType === "touch" || event.shiftKey || event.button === 1;
+    drag = { kind: isPan ? "pan" : "zoom", from: event.offsetX, last: event.offsetX };
+    plot.setPointerCapture(event.pointerId);
+    tip.hidden = true;
+  });
+  plot.addEventListener("pointermove", (event) => {
+    const { offsetX: x, offsetY: y } = event;
+    if (drag?.kind === "pan") {
+      options.pan(timeAt(drag.last) - timeAt(x));
+      drag.last = x;
+    }
+    showCursor(event.pointerType === "touch" ? null : x, drag?.kind === "zoom" ? drag.from : null);
+    const text = drag === null ? options.describe(timeline.hit(view(), x, y)) : null;
+    tip.hidden = text === null;
+    if (text === null) return;
+    tip.textContent = text;
+    const left = plot.offsetLeft + x + 14;
+    const room = (tip.parentElement?.clientWidth ?? 0) - 8;
+    tip.style.left = `${left + tip.offsetWidth > room ? Math.max(0, left - tip.offsetWidth - 26) : left}px`;
+    tip.style.top = `${Math.min(plot.offsetTop + plot.clientHeight - tip.offsetHeight, y + 44)}px`;
+  });
+  plot.addEventListener("pointerup", ({ offsetX: x, offsetY: y }) => {
+    const ended = drag;
+    drag = null;
+    if (ended === null) return;
+    showCursor(x, null);
+    if (Math.abs(x - ended.from) < CLICK) options.choose(timeline.hit(view(), x, y));
+    else if (ended.kind === "zoom") options.zoomTo(timeAt(Math.min(x, ended.from)), timeAt(Math.max(x, ended.from)));
+  });
   const leave = (): void => {
     drag = null;
     tip.hidden = true;
     showCursor(null, null);
   };
-  plot.addEventListener("pointercancel", leave, { signal });
-  plot.addEventListener("pointerleave", leave, { signal });
-  plot.addEventListener("dblclick", () => options.zoomTo(0, options.seconds), { signal });
+  plot.addEventListener("pointercancel", leave);
+  plot.addEventListener("pointerleave", leave);
+  plot.addEventListener("dblclick", () => options.zoomTo(0, options.seconds));
   plot.addEventListener(
     "wheel",
     (event) => {
@@ -95,43 +82,35 @@ export const listenToPointer = (options: PointerOptions): void => {
       if (isSideways) options.pan(((event.deltaX || event.deltaY) / timeline.width) * (view().to - view().from));
       else options.zoom(Math.exp(event.deltaY * 0.002), timeAt(event.offsetX));
     },
-    { signal, passive: false },
+    { passive: false },
   );
   listenToOverview(options);
 };
 
 /** The overview shows the whole run: its window can be moved and resized. */
-const listenToOverview = ({ signal, seconds, view, zoomTo, pan }: PointerOptions): void => {
+const listenToOverview = ({ seconds, view, zoomTo, pan }: PointerOptions): void => {
   const overview = document.getElementById("overview") as HTMLCanvasElement;
   const timeAt = (x: number): number => (x / overview.clientWidth) * seconds;
   let handle: "from" | "to" | "window" | null = null;
   let last = 0;
-  overview.addEventListener(
-    "pointerdown",
-    ({ offsetX, pointerId }) => {
-      overview.setPointerCapture(pointerId);
-      const { from, to } = view();
-      const [time, near] = [timeAt(offsetX), timeAt(10)];
-      handle = Math.abs(time - from) < near ? "from" : Math.abs(time - to) < near ? "to" : "window";
-      last = time;
-      if (handle === "window" && (time < from || time > to)) pan(time - (from + to) / 2);
-    },
-    { signal },
-  );
-  overview.addEventListener(
-    "pointermove",
-    ({ offsetX }) => {
-      if (handle === null) return;
-      const { from, to } = view();
-      const time = timeAt(offsetX);
-      if (handle === "from") zoomTo(Math.min(time, to), to);
-      else if (handle === "to") zoomTo(from, Math.max(time, from));
-      else pan(time - last);
-      last = time;
-    },
-    { signal },
-  );
+  overview.addEventListener("pointerdown", ({ offsetX, pointerId }) => {
+    overview.setPointerCapture(pointerId);
+    const { from, to } = view();
+    const [time, near] = [timeAt(offsetX), timeAt(10)];
+    handle = Math.abs(time - from) < near ? "from" : Math.abs(time - to) < near ? "to" : "window";
+    last = time;
+    if (handle === "window" && (time < from || time > to)) pan(time - (from + to) / 2);
+  });
+  overview.addEventListener("pointermove", ({ offsetX }) => {
+    if (handle === null) return;
+    const { from, to } = view();
+    const time = timeAt(offsetX);
+    if (handle === "from") zoomTo(Math.min(time, to), to);
+    else if (handle === "to") zoomTo(from, Math.max(time, from));
+    else pan(time - last);
+    last = time;
+  });
   const release = (): void => void (handle = null);
-  overview.addEventListener("pointerup", release, { signal });
-  overview.addEventListener("pointercancel", release, { signal });
+  overview.addEventListener("pointerup", release);
+  overview.addEventListener("pointercancel", release);
 };

@@ -1,4 +1,4 @@
-/** Initializes a report page: the report itself, or one created by the viewer. */
+/** Makes the report page interactive. */
 
 import { escapeInvisible, html, type Html } from "../chart/html.js";
 import { formatDuration, formatTime } from "../chart/format.js";
@@ -35,8 +35,7 @@ const element = (id: string): HTMLElement => document.getElementById(id) as HTML
 /** The content is already escaped, see html.ts. */
 const fill = (id: string, content: Html): void => void (element(id).innerHTML = content.markup);
 
-/** Removes its listeners when `signal` is aborted, because the viewer shows several pages in turn. */
-export const showPage = async ({ payload, table }: PageData, signal: AbortSignal): Promise<void> => {
+export const showPage = async ({ payload, table }: PageData): Promise<void> => {
   const operations = readOperations(table, payload);
   const bounds: Bounds = {
     seconds: payload.seconds,
@@ -50,7 +49,7 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
   let panelTimer: ReturnType<typeof setTimeout> | undefined;
 
   const zoomTo = (from: number, to: number): void => change({ from, to });
-  const redrawPlots = showPlots({ payload, operations, signal, view: () => view, zoomTo });
+  const redrawPlots = showPlots({ payload, operations, view: () => view, zoomTo });
 
   const draw = (): void => {
     frame = 0;
@@ -193,23 +192,19 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
   const ACTION_SELECTOR = Object.keys(actions)
     .map((name) => `[data-${name}]`)
     .join(",");
-  element("report").addEventListener(
-    "click",
-    ({ target }) => {
-      const found = target instanceof Element ? target.closest<HTMLElement | SVGElement>(ACTION_SELECTOR) : null;
-      const [name, value] = Object.entries(found?.dataset ?? {}).find(([each]) => each in actions) ?? [];
-      if (found !== null && name !== undefined) actions[name]?.(value ?? "", found as HTMLElement);
-    },
-    { signal },
-  );
-  markNames(element("report"), signal);
+  element("report").addEventListener("click", ({ target }) => {
+    const found = target instanceof Element ? target.closest<HTMLElement | SVGElement>(ACTION_SELECTOR) : null;
+    const [name, value] = Object.entries(found?.dataset ?? {}).find(([each]) => each in actions) ?? [];
+    if (found !== null && name !== undefined) actions[name]?.(value ?? "", found as HTMLElement);
+  });
+  markNames(element("report"));
 
   const help = element("shortcuts") as HTMLDialogElement;
   fill(
     "shortcuts",
     html`<dl>${KEYS.map(([key, meaning]) => html`<dt>${key}</dt><dd>${meaning}</dd>`)}</dl><form method="dialog" class="actions"><button>Close</button></form>`,
   );
-  element("help").addEventListener("click", () => help.showModal(), { signal });
+  element("help").addEventListener("click", () => help.showModal());
 
   const plot = element("plot") as HTMLCanvasElement;
   const stepFrom = (position: number, direction: number): void => {
@@ -238,40 +233,27 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
     Enter: () => select(Math.min(operations.count - 1, operations.firstFrom((view.from + view.to) / 2))),
     "?": () => help.showModal(),
   };
-  plot.addEventListener(
-    "keydown",
-    (event) => {
-      const act = event.ctrlKey || event.metaKey || event.altKey ? undefined : shortcuts[event.key];
-      if (act === undefined) return;
-      event.preventDefault();
-      act();
-    },
-    { signal },
-  );
-  addEventListener(
-    "keydown",
-    ({ key }) => {
-      if (key !== "Escape" || help.open) return;
-      change(view.selected === null ? { only: {} } : { selected: null });
-    },
-    { signal },
-  );
-  element("tabs").addEventListener(
-    "keydown",
-    (event) => {
-      const direction = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
-      if (direction === undefined) return;
-      const tabs = [...element("tabs").querySelectorAll<HTMLElement>("[role=tab]")];
-      const next = (tabs.findIndex((tab) => tab.dataset["tab"] === view.tab) + direction + tabs.length) % tabs.length;
-      change({ tab: TABS.find((each) => each === tabs[next]?.dataset["tab"]) ?? "why", selected: null });
-      element("tabs").querySelector<HTMLElement>("[aria-selected=true]")?.focus();
-    },
-    { signal },
-  );
+  plot.addEventListener("keydown", (event) => {
+    const act = event.ctrlKey || event.metaKey || event.altKey ? undefined : shortcuts[event.key];
+    if (act === undefined) return;
+    event.preventDefault();
+    act();
+  });
+  addEventListener("keydown", ({ key }) => {
+    if (key !== "Escape" || help.open) return;
+    change(view.selected === null ? { only: {} } : { selected: null });
+  });
+  element("tabs").addEventListener("keydown", (event) => {
+    const direction = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+    if (direction === undefined) return;
+    const tabs = [...element("tabs").querySelectorAll<HTMLElement>("[role=tab]")];
+    const next = (tabs.findIndex((tab) => tab.dataset["tab"] === view.tab) + direction + tabs.length) % tabs.length;
+    change({ tab: TABS.find((each) => each === tabs[next]?.dataset["tab"]) ?? "why", selected: null });
+    element("tabs").querySelector<HTMLElement>("[aria-selected=true]")?.focus();
+  });
 
   listenToPointer({
     timeline,
-    signal,
     seconds: payload.seconds,
     view: () => view,
     zoomTo,
@@ -317,14 +299,13 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
   });
   // It has the width of the lanes and no height, which `layOut` changes.
   followSize.observe(element("heads"));
-  signal.addEventListener("abort", () => followSize.disconnect());
   const followAddress = (): void => {
     view = readAddress(location.hash, bounds);
     fill("verdict", renderVerdict(payload, view.violation));
     showAll();
   };
-  addEventListener("hashchange", followAddress, { signal });
-  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", showAll, { signal });
+  addEventListener("hashchange", followAddress);
+  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", showAll);
   // Prints with the light theme.
   const root = document.documentElement;
   const print = (isPrinting: boolean): void => {
@@ -332,8 +313,8 @@ export const showPage = async ({ payload, table }: PageData, signal: AbortSignal
     else delete root.dataset["theme"];
     showAll();
   };
-  addEventListener("beforeprint", () => print(true), { signal });
-  addEventListener("afterprint", () => print(false), { signal });
+  addEventListener("beforeprint", () => print(true));
+  addEventListener("afterprint", () => print(false));
   root.dataset["timeline"] = "drawn";
 };
 
@@ -349,7 +330,7 @@ const copy = async (text: string, button: HTMLElement): Promise<void> => {
 };
 
 /** Highlights all occurrences of a client, node, key or fault while the pointer is on one of them. */
-const markNames = (report: HTMLElement, signal: AbortSignal): void => {
+const markNames = (report: HTMLElement): void => {
   const kinds = ["client", "node", "key", "fault"] as const;
   const mark = (event: Event, isMarked: boolean): void => {
     const target =
@@ -361,6 +342,6 @@ const markNames = (report: HTMLElement, signal: AbortSignal): void => {
     for (const each of report.querySelectorAll<HTMLElement>(`[data-${kind}]`))
       if (each.dataset[kind] === target.dataset[kind]) each.classList.toggle("marked", isMarked);
   };
-  report.addEventListener("pointerover", (event) => mark(event, true), { signal });
-  report.addEventListener("pointerout", (event) => mark(event, false), { signal });
+  report.addEventListener("pointerover", (event) => mark(event, true));
+  report.addEventListener("pointerout", (event) => mark(event, false));
 };
