@@ -44,7 +44,6 @@ export { checkVacuity } from "./run/vacuity.js";
 export type { StalenessDetails } from "./staleness/details.js";
 export { checkWeakRegister } from "./staleness/regular.js";
 export { checkStaleness } from "./staleness/staleness.js";
-export { measureVisibility } from "./staleness/visibility.js";
 export type { Validity, Verdict } from "./verdict.js";
 export { checkBank } from "./workload/bank.js";
 export { checkCausalReverse } from "./workload/causal-reverse.js";

@@ -1,7 +1,5 @@
 /** Details of the `fresh` verdict. */
 
-import type { Visibility } from "./visibility.js";
-
 export interface StaleRead {
   /** Event index of the read's invocation. */
   readonly invoked: number;
@@ -40,8 +38,6 @@ export interface StalenessDetails {
     readonly max: number;
   } | null;
   readonly versionsBehindMax: number;
-  /** Share of fresh reads by the time since the last completed write to their key. */
-  readonly visibility?: Visibility;
   /** At most 1000 stale reads, the largest `staleForMs` first. */
   readonly worst: readonly StaleRead[];
 }

@@ -52,7 +52,7 @@ export interface BoundOptions {
   readonly readsProve: boolean;
 }
 
-/** Cached for atomic registers, because the checks of staleness and visibility share the bounds. */
+/** Cached for atomic registers, because the count of stale reads and the list of missed writes share the bounds. */
 const known = new WeakMap<Register, ReadBounds>();
 
 export const computeReadBounds = (register: Register, options: BoundOptions = { readsProve: true }): ReadBounds => {

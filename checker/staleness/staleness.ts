@@ -8,7 +8,6 @@ import type { Verdict } from "../verdict.js";
 import type { StaleRead, StalenessDetails } from "./details.js";
 import { computeReadBounds, FRESH, NOBODY, type ReadBounds, UNWRITTEN } from "./per-read.js";
 import { type Register, registersOf } from "../history/registers.js";
-import { measureVisibility } from "./visibility.js";
 import { wilsonInterval } from "./wilson.js";
 import { formatCount } from "../base/text.js";
 import { markLoad } from "../run/run-record.js";
@@ -50,7 +49,7 @@ export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
       worst === undefined
         ? []
         : eventsOf([worst.read, worst.overwriter, ...(worst.valueProof === null ? [] : [worst.valueProof])]),
-    details: { ...detailsOf(tally), visibility: measureVisibility(history) },
+    details: detailsOf(tally),
   };
 };
 

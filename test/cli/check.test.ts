@@ -54,7 +54,7 @@ test("the share of stale reads and its confidence interval are reported as text 
   const { verdicts } = JSON.parse((await kvtestHere(["check", stale, "--json"])).stdout) as RunVerdict;
   const details = Object.fromEntries(verdicts.map((verdict) => [verdict.checker, verdict.details]));
   expect(details).toMatchObject({
-    fresh: { stale: 58, interval: [expect.any(Number), expect.any(Number)], visibility: { reads: expect.any(Number) } },
+    fresh: { stale: 58, interval: [expect.any(Number), expect.any(Number)] },
   });
 });
 

@@ -6,7 +6,6 @@ import { SESSION_GUARANTEES } from "../../../checker/consistency/session-details
 import { checkSession } from "../../../checker/consistency/session.js";
 import { checkWeakRegister } from "../../../checker/staleness/regular.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
-import { measureVisibility } from "../../../checker/staleness/visibility.js";
 import { checkVacuity } from "../../../checker/run/vacuity.js";
 import { draws } from "./draws.js";
 import { history, type Line } from "./histories.js";
@@ -75,7 +74,6 @@ test("no history makes a checker throw; invalid verdicts name events of the hist
       checkVacuity(given, { plannedFaults: ["f1", "__proto__"] }),
       ...SESSION_GUARANTEES.map((name) => checkSession(given, name)),
     ];
-    measureVisibility(given);
     const events = new Set(given.operations.flatMap((op) => [op.invoked, op.completed]));
     for (const { status, witness, because, details, checker } of verdicts) {
       tally[status]!++;
