@@ -8,7 +8,6 @@
  * Pieces may be cut anywhere. Compressed files are unpacked by the caller.
  */
 
-import { BinaryFormat, isBinaryLog } from "./binary-format.js";
 import { CallTable } from "./calls.js";
 import { assignUnknownValues } from "./chosen-values.js";
 import {
@@ -30,7 +29,6 @@ import { parseMapping, type RecordFunction } from "./mapping.js";
 import { findRepeatedValues } from "./distinct-values.js";
 import type { FormatReader, Input } from "./input.js";
 import { HistoryBuilder, type Irregularities, type Problem, Problems } from "./history-builder.js";
-import { isSessionLine, SessionFormat } from "./session-format.js";
 import { LOGGED, LogFormat, MESSAGE } from "./log-format.js";
 import { MicroOperations } from "./micro-operations.js";
 import { countClients, type History } from "./operation.js";
@@ -53,8 +51,6 @@ export const FORMATS = {
   edn: "EDN",
   log: "a log of Jepsen",
   table: "a table",
-  sessions: "transactions by session",
-  binary: "a binary log of Cobra or dbcop",
 } as const;
 export type Format = keyof typeof FORMATS;
 
@@ -258,10 +254,7 @@ export class HistoryReader {
             doubtUnusedAnswers(mapper, history),
             ...doubtUnusedFields(mapper, history, operations.unused.view()),
           ],
-      test:
-        this.#reader instanceof LogFormat
-          ? this.#reader.test
-          : { startsEmpty: isRun || format === "sessions" || format === "binary" },
+      test: this.#reader instanceof LogFormat ? this.#reader.test : { startsEmpty: isRun },
     };
   }
 
@@ -314,9 +307,7 @@ export class HistoryReader {
     const input = this.#input;
     if (format === "json" || format === "edn") return new RecordFormat(input, { isEdn: format === "edn", isMember });
     if (format === "log") return new LogFormat(input);
-    if (format === "table") return new TableFormat(input);
-    if (format === "binary") return new BinaryFormat(input);
-    return new SessionFormat(input);
+    return new TableFormat(input);
   }
 }
 
@@ -337,13 +328,11 @@ export function readHistory(content: string | Uint8Array, options: ReadOptions =
 function recognise(head: string, hasMapping: boolean): string {
   if (head.startsWith("\u001F\u008B") || head.startsWith("(\u00B5/\u00FD")) return "is compressed: unpack it first";
   if (/^(?:\u00FF\u00FE|\u00FE\u00FF)/.test(head)) return "is UTF-16 (expected UTF-8)";
-  if (isBinaryLog(head)) return "binary";
   const lines = head
     .split("\n")
     .slice(0, HEAD_LINES)
     .filter((line) => line.trim() !== "");
   for (const line of lines) {
-    if (isSessionLine(line)) return "sessions";
     if (/^\s*[[(]*\s*\{\s*(?:"|\})/.test(line)) return "json";
     if (/^\s*[[(]*\s*(?:\{\s*:|#[A-Za-z][\w./-]*\s*\{)/.test(line)) return "edn";
     if (LOGGED.test(line) || MESSAGE.test(line)) return "log";

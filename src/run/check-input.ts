@@ -56,8 +56,6 @@ const EXAMPLES: { readonly [format in Format]: string } = {
   edn: "{:process 0, :type :invoke, :f :write, :value 1}",
   log: "0\\t:invoke\\t:write\\t1",
   table: "0,write,x,1,100,200   (under client,op,key,value,start,end)",
-  sessions: "w(0,1,2,5)   (key, value, session, transaction)",
-  binary: "",
 };
 
 export function refusal(

@@ -1,7 +1,6 @@
 /** A history on disk or on standard input, perhaps compressed -> columns, or every problem with its line. */
 
-import { closeSync, openSync, readdirSync, readSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { Readable } from "node:stream";
 import { HistoryReader, type ReadOptions, type ReadResult } from "../../checker/history/reader.js";
 import { UnpackedSize } from "../../checker/history/unpacked-size.js";
@@ -11,7 +10,6 @@ import { errorMessage } from "../../checker/base/text.js";
 
 /** Larger pieces would push the tables of the reader out of the processor's cache. */
 const CHUNK_BYTES = 1 << 16;
-const NEWLINE = Uint8Array.of(0x0a);
 const GZIP = [0x1f, 0x8b];
 const ZSTD = [0x28, 0xb5, 0x2f, 0xfd];
 
@@ -43,16 +41,9 @@ export async function readHistoryFile(path: string, options: ReadOptions): Promi
 
 const begins = (bytes: Uint8Array, magic: readonly number[]): boolean => magic.every((byte, at) => bytes[at] === byte);
 
-/** Whether a path is the directory of a run, and not one of Jepsen or Cobra. */
+/** Whether a path is the directory of a run, and not one of Jepsen. */
 export const isRunDirectory = (path: string): boolean =>
-  path !== "-" && isDirectory(path) && clientLogsIn(path).length === 0 && findStoredTest(path) === null;
-
-/** The logs in a directory that Cobra wrote, one file per client; empty for other directories. */
-const clientLogsIn = (dir: string): readonly string[] =>
-  readdirSync(dir)
-    .filter((name) => /^T\d+\.log$/.test(name))
-    .sort((a, b) => Number.parseInt(a.slice(1), 10) - Number.parseInt(b.slice(1), 10))
-    .map((name) => join(dir, name));
+  path !== "-" && isDirectory(path) && findStoredTest(path) === null;
 
 /** A regular file that is not compressed. A pipe can be read only once. */
 function isPlain(path: string): boolean {
@@ -63,14 +54,6 @@ function isPlain(path: string): boolean {
 
 /** The chunks of a file. Each one is valid only until the next one is requested. */
 function* chunksOf(path: string): Generator<Uint8Array> {
-  const logs = isDirectory(path) ? clientLogsIn(path) : [];
-  if (logs.length > 0) {
-    for (const log of logs) {
-      yield* chunksOf(log);
-      yield NEWLINE;
-    }
-    return;
-  }
   const descriptor = openSync(path, "r");
   try {
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);

@@ -123,12 +123,11 @@ function registerEvents({ sessions, txns, ops, keys, store }) {
   return events;
 }
 
-/** The committed transactions in the format of Plume and PolySI, one session after the other. */
+/** The committed transactions without their invocations, as the files of Plume and PolySI have them. */
 const formatSessions = (events) =>
   events
     .filter(({ type }) => type === "ok")
-    .sort((a, b) => a.process - b.process)
-    .flatMap(({ process, value }, txn) => value.map(([f, key, each]) => `${f}(${key},${each ?? 0},${process},${txn})`));
+    .map(({ process, type, f, value }) => JSON.stringify({ process, type, f, value }));
 
 const cpuSeconds = () => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
 

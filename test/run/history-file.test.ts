@@ -61,17 +61,3 @@ test.each([
     problems: [{ line: 0, message: expect.stringContaining("unpacks to more than 200 times its size") }],
   });
 });
-
-test("the logs of several clients in one directory are one history", async () => {
-  const dir = freshDir();
-  const number = (value: number): Buffer => Buffer.from(value.toString(16).padStart(16, "0"), "hex");
-  const log = (...parts: readonly (string | number)[]): Buffer =>
-    Buffer.concat(parts.map((part) => (typeof part === "string" ? Buffer.from(part) : number(part))));
-  writeFileSync(join(dir, "T2.log"), log("S", 1, "W", 7, 5, 0, "C", 1));
-  writeFileSync(join(dir, "T10.log"), log("S", 2, "R", 1, 7, 5, 0, "C", 2));
-  const read = await readHistoryFile(dir, {});
-  expect(read.ok && read.history.operations.map(({ process, result }) => [process, result])).toEqual([
-    [0, [["w", 5, 7]]],
-    [1, [["r", 5, 7]]],
-  ]);
-});

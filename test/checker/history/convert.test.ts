@@ -116,7 +116,8 @@ test("formats with events keep faults and siblings, and formats with calls repor
 });
 
 test("transactions without a start time are converted without one", () => {
-  const { history, hasRealTime } = read("w(0,1,1,1)\nr(0,1,2,2)\nw(0,2,2,2)\n");
+  const { history, hasRealTime } = read(`{:process 1, :type :ok, :f :txn, :value [[:w 0 1]]}
+{:process 2, :type :ok, :f :txn, :value [[:r 0 1] [:w 0 2]]}`);
   const copy = read(serialize(history, "edn"));
   expect([hasRealTime, copy.hasRealTime]).toEqual([false, false]);
   expect(contents(copy.history)).toEqual(contents(history));

@@ -50,9 +50,6 @@ const calls = `{"client":0,"op":"write","key":"x","value":1,"start":100,"end":20
 {"client":1,"op":"read","key":"x","result":1,"start":150,"end":300}
 {"client":2,"op":"write","key":"x","value":2,"start":150,"end":null}
 `;
-const plume = "w(7,1,0,0)\nr(7,1,1,1)\nr(8,0,1,1)\nw(7,2,1,-1)\n";
-const awdit = "w 7 1\n-----\nr 7 1\n=====\nr 7 1\n";
-const dbcop = "// two sessions\n[x:=1] [x==1 y==?]\n---\n[x:=2]!\n";
 
 test.each<[name: string, text: string, format: string, operations: unknown]>([
   ["JSON lines", json, "json", oneWrite],
@@ -114,62 +111,6 @@ test.each<[name: string, text: string, format: string, operations: unknown]>([
       [0, "write", "x", 1, 1, "ok"],
       [1, "read", "x", null, 1, "ok"],
       [2, "write", "x", 2, null, "info"],
-    ],
-  ],
-  [
-    "Plume's and PolySI's text",
-    plume,
-    "sessions",
-    [
-      [0, "txn", null, [["w", 7, 1]], [["w", 7, 1]], "ok"],
-      [
-        1,
-        "txn",
-        null,
-        [
-          ["r", 7, null],
-          ["r", 8, null],
-        ],
-        [
-          ["r", 7, 1],
-          ["r", 8, null],
-        ],
-        "ok",
-      ],
-      [1, "txn", null, [["w", 7, 2]], [["w", 7, 2]], "fail"],
-    ],
-  ],
-  [
-    "AWDIT's text",
-    awdit,
-    "sessions",
-    [
-      [0, "txn", null, [["w", 7, 1]], [["w", 7, 1]], "ok"],
-      [1, "txn", null, [["r", 7, null]], [["r", 7, 1]], "ok"],
-      [0, "txn", null, [["r", 7, null]], [["r", 7, 1]], "ok"],
-    ],
-  ],
-  [
-    "dbcop's text",
-    dbcop,
-    "sessions",
-    [
-      [0, "txn", null, [["w", "x", 1]], [["w", "x", 1]], "ok"],
-      [1, "txn", null, [["w", "x", 2]], [["w", "x", 2]], "fail"],
-      [
-        0,
-        "txn",
-        null,
-        [
-          ["r", "x", null],
-          ["r", "y", null],
-        ],
-        [
-          ["r", "x", 1],
-          ["r", "y", null],
-        ],
-        "ok",
-      ],
     ],
   ],
 ])("%s: recognised by the content, in pieces of any size", (_, text, format, operations) => {
@@ -402,83 +343,6 @@ test.each([
   const read = readHistory(new Uint8Array(Buffer.from(text, "latin1")));
   expect(read.ok).toBe(false);
   if (!read.ok) expect(read.problems.map(({ message }) => message).join()).toContain(reason);
-});
-
-/** Writes numbers with 64 bits, as Cobra (big-endian) and dbcop (little-endian) do, and booleans as one byte. */
-type Part = number | bigint | string | boolean;
-const binary = (isLittleEndian: boolean, parts: readonly (readonly Part[])[]): Buffer =>
-  Buffer.concat(
-    parts.flat().map((part) => {
-      if (typeof part === "string") return Buffer.from(part);
-      if (typeof part === "boolean") return Buffer.of(part ? 1 : 0);
-      const number = Buffer.alloc(8);
-      if (isLittleEndian) number.writeBigUInt64LE(BigInt(part));
-      else number.writeBigUInt64BE(BigInt(part));
-      return number;
-    }),
-  );
-
-describe("binary logs", () => {
-  const key = 2n ** 63n + 1n;
-  const [initial, nothing] = [0xbebeebee, 0xdeadbeef];
-  const cobra = (...time: readonly number[]): Buffer =>
-    binary(false, [
-      ["S", 1, ...time, "W", 70, key, 5, "R", initial, nothing, 9, 0, "C", 1, ...time],
-      ["\n", "S", 2, ...time, "R", 1, 70, key, 5, "C", 2, ...time, "S", 3, ...time, "W", 71, 9, 6],
-    ]);
-  const dbcop = binary(true, [
-    [0, 2, 1, 3, 3, 3, "log", 5, "start", 3, "end"],
-    [2, 2, 1, true, 7, 1, true, true, 1, true, 7, 2, true, false],
-    [1, 3, false, 7, 0, true, false, 7, 1, true, false, 7, 9, false, true],
-  ]);
-
-  test.each([
-    ["without times", cobra()],
-    ["with times", cobra(1_700_000_000_000)],
-  ])("of Cobra, %s", (_, bytes) => {
-    const read = readHistory(bytes);
-    const first = [
-      ["w", `${key}`, 70],
-      ["r", 9, null],
-    ];
-    expect(summarize(read)).toEqual([
-      [0, "txn", null, first, first, "ok"],
-      [1, "txn", null, [["r", `${key}`, null]], [["r", `${key}`, 70]], "ok"],
-      [1, "txn", null, [["w", 9, 71]], [["w", 9, 71]], "info"],
-    ]);
-    expect(read).toMatchObject({ format: "binary", hasRealTime: false });
-  });
-
-  test("of dbcop: failed reads are left out, and 0 is the initial value", () => {
-    expect(summarize(readHistory(dbcop))).toEqual([
-      [0, "txn", null, [["w", 7, 1]], [["w", 7, 1]], "ok"],
-      [
-        1,
-        "txn",
-        null,
-        [
-          ["r", 7, null],
-          ["r", 7, null],
-        ],
-        [
-          ["r", 7, null],
-          ["r", 7, 1],
-        ],
-        "ok",
-      ],
-      [0, "txn", null, [["w", 7, 2]], [["w", 7, 2]], "fail"],
-    ]);
-  });
-
-  test("that are truncated or damaged are rejected", () => {
-    expect(summarize(readHistory(dbcop.subarray(0, -3)))).toEqual(["0: the file ends in the middle of a transaction"]);
-    expect(summarize(readHistory(cobra().subarray(0, 60)))).toEqual([
-      "0: the file ends in the middle of a transaction",
-    ]);
-    expect(summarize(readHistory(Buffer.concat([cobra(), Buffer.from("X")])))).toEqual([
-      expect.stringMatching(/^0: byte \d+ is 88 \(expected S, R, W or C/),
-    ]);
-  });
 });
 
 test("the input of a call can contain its operation, key and value, as in histories for Porcupine", () => {

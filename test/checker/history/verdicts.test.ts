@@ -141,11 +141,6 @@ test("a client can begin a call at the time at which its previous one ended", ()
   expect(verdictOf(`${calls}0,read,2,25,26\n0,read,2,30,40`)).toBe("valid");
 });
 
-test("the order of the sessions in a file is not the order of time", () => {
-  expect(verdictOf("r(0,2,0,0)\nw(0,1,1,1)\nw(0,2,1,2)")).toBe("valid");
-  expect(verdictOf("r(0,2,0,0)\nr(0,1,0,1)\nw(0,1,1,2)\nw(0,2,1,3)")).toBe("invalid");
-});
-
 test("if a record has several names for a field, the most specific one counts", () => {
   const event = (process: number, type: string, f: string, value: number | null): object => ({
     thread: 0,

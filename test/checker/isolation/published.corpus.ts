@@ -5,8 +5,9 @@
 
 import { expect, test } from "vitest";
 import { checkIsolation } from "../../../checker/check-isolation.js";
-import { fromEvents, type TxnEvent } from "./txns.js";
+import { readHistory } from "../../../checker/history/reader.js";
 import type { TxnHistory } from "../../../checker/history/transaction-columns.js";
+import { formatJsonLines, type SessionTransaction } from "../../corpus/research-formats.js";
 import { readLines } from "./elle-corpus.js";
 
 interface SessionsRow {
@@ -30,27 +31,19 @@ const LEVELS = {
 
 const name = (key: number, value: number | null): string => JSON.stringify([key, value]);
 
-/** Sessions overlap, because real time is unknown. Values that were read but never written are initial values. */
+/** Values that were read but never written are initial values. */
 const historyOf = ({ txns }: SessionsRow): TxnHistory => {
   const written = new Set(txns.flatMap(({ ops }) => ops.flatMap(([f, k, v]) => (f === "w" ? [name(k, v)] : []))));
-  const sessions = new Map<number, SessionsRow["txns"][number][]>();
-  for (const txn of txns) sessions.set(txn.session, [...(sessions.get(txn.session) ?? []), txn]);
-  const longest = Math.max(...[...sessions.values()].map((all) => all.length));
-  const events: TxnEvent[] = [];
-  for (let turn = 0; turn < longest; turn++) {
-    for (const ended of [false, true]) {
-      for (const [session, all] of sessions) {
-        const txn = all[turn];
-        if (txn === undefined) continue;
-        const value = txn.ops.map(([f, key, each]) => {
-          return [f, key, f === "w" || (ended && written.has(name(key, each))) ? each : null] as const;
-        });
-        const type = ended ? (txn.committed ? "ok" : "fail") : "invoke";
-        events.push({ index: events.length, time: events.length, process: session, type, f: "txn", value });
-      }
-    }
-  }
-  return fromEvents(events, "rw-register");
+  const transactions = txns.map(
+    ({ session, ops, committed }): SessionTransaction => ({
+      process: session,
+      type: committed ? "ok" : "fail",
+      value: ops.map(([f, key, value]) => [f, key, written.has(name(key, value)) ? value : null]),
+    }),
+  );
+  const read = readHistory(formatJsonLines(transactions), { workload: "rw-register" });
+  if (!read.ok || read.transactions === null) throw new Error(`cannot read the transactions: ${JSON.stringify(read)}`);
+  return read.transactions;
 };
 
 test("verdicts match the published ones", () => {
