@@ -11,7 +11,7 @@ import { CUSTOM } from "./faults/custom.js";
 import { DAMAGE, WIPE } from "./faults/damage.js";
 import { DISK } from "./faults/disk.js";
 import { KILL } from "./faults/kill.js";
-import { BANDWIDTH, CORRUPT, DELAY, PACKET, SLOW_CLOSE } from "./faults/links.js";
+import { BANDWIDTH, DELAY, PACKET } from "./faults/links.js";
 import { MAINTENANCE } from "./faults/maintenance.js";
 import { ADD, REMOVE } from "./faults/membership.js";
 import { PARTITION } from "./faults/partition.js";
@@ -31,8 +31,6 @@ const BUILT_IN = {
   pause: PAUSE,
   delay: DELAY,
   bandwidth: BANDWIDTH,
-  "slow-close": SLOW_CLOSE,
-  corrupt: CORRUPT,
   packet: PACKET,
   "crash-loop": CRASH_LOOP,
   rolling: ROLLING,

@@ -146,9 +146,6 @@ export interface LinkCounters {
   readonly resetConnections?: number;
   /** Bytes delayed by a bandwidth limit. */
   readonly throttledBytes?: number;
-  /** Delayed FINs and resets. */
-  readonly slowCloses?: number;
-  readonly corruptedBytes?: number;
   readonly lostMessages?: number;
   readonly duplicatedMessages?: number;
   readonly reorderedMessages?: number;
@@ -175,10 +172,8 @@ export interface Network {
   bandwidth?(from: NodeName, to: NodeName, bytesPerSecond: number | null): Promise<void>;
   /** Whether `delay` and `bandwidth` also affect what clients send. Default: true. */
   readonly shapesClients?: boolean;
-  /** What delays, bandwidth limits, slow closes and corruption leave out, for their evidence. Default: nothing. */
+  /** What delays and bandwidth limits leave out, for their evidence. Default: nothing. */
   readonly unaffected?: string;
-  slowClose?(from: NodeName, to: NodeName, delayMs: number | null): Promise<void>;
-  corrupt?(from: NodeName, to: NodeName, probability: number | null): Promise<void>;
   /** Effects that `packet` supports. Default: all. */
   readonly packetEffects?: readonly (keyof PacketEffects)[];
   packet?(from: NodeName, to: NodeName, effects: PacketEffects | null): Promise<void>;

@@ -107,24 +107,6 @@ export const BANDWIDTH = defineLinkFault({
   describe: ({ bytesPerSecond }, links) => `${links} limited to ${formatNumber(bytesPerSecond)} bytes per second`,
 });
 
-/** Delays the end (FIN or reset) of a connection after its last byte. */
-export const SLOW_CLOSE = defineLinkFault({
-  fields: { links: LINKS, delayMs: ms("by", { param: "slow-close.time", from: [20, 1_000], label: "close" }) },
-  method: "slowClose",
-  apply: (network, { from, to }, delay) => network.slowClose?.(from, to, delay && delay.delayMs),
-  counts: [["slowCloses", "closes delayed"]],
-  describe: ({ delayMs }, links) => `connections on ${links} close ${formatNumber(delayMs)} ms late`,
-});
-
-/** Flips one bit of a chunk (of a message, if the link has framing) with this probability. */
-export const CORRUPT = defineLinkFault({
-  fields: { links: LINKS, probability: share("probability", { param: "corrupt.rate", from: [0.01, 0.2] }) },
-  method: "corrupt",
-  apply: (network, { from, to }, corruption) => network.corrupt?.(from, to, corruption && corruption.probability),
-  counts: [["corruptedBytes", "bytes corrupted"]],
-  describe: ({ probability }, links) => `${links}: a bit flipped in ${formatShare(probability)} of the chunks`,
-});
-
 const effects = {
   loss: optional(share("loss", { param: "packet.loss", from: [0.05, 0.4] })),
   duplicate: optional(share("duplicate", { param: "packet.duplicate", from: [0.05, 0.4] })),

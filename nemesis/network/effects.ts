@@ -37,12 +37,4 @@ export abstract class LinkEffects {
       );
     await this.set(from, to, { bytesPerSecond });
   }
-
-  slowClose(from: NodeName, to: NodeName, delayMs: number | null): Promise<void> {
-    return this.set(from, to, { slowCloseMs: delayMs });
-  }
-
-  corrupt(from: NodeName, to: NodeName, probability: number | null): Promise<void> {
-    return this.set(from, to, { corrupt: probability });
-  }
 }

@@ -9,9 +9,6 @@ export interface LinkState {
   readonly cut: CutMode | null;
   readonly latency: LinkDelay | null;
   readonly bytesPerSecond: number | null;
-  readonly slowCloseMs: number | null;
-  /** Probability that one bit of a chunk or message is flipped. */
-  readonly corrupt: number | null;
   readonly packet: PacketEffects | null;
 }
 
@@ -19,8 +16,6 @@ const NO_FAULTS: LinkState = {
   cut: null,
   latency: null,
   bytesPerSecond: null,
-  slowCloseMs: null,
-  corrupt: null,
   packet: null,
 };
 
@@ -38,8 +33,6 @@ const zeroCounters = () => ({
   refusedConnections: 0,
   resetConnections: 0,
   throttledBytes: 0,
-  slowCloses: 0,
-  corruptedBytes: 0,
   lostMessages: 0,
   duplicatedMessages: 0,
   reorderedMessages: 0,
@@ -55,7 +48,7 @@ export class Link {
   isUnaffected = true;
   /** Bytes are held until the heal. */
   isHolding = false;
-  /** Messages may be lost, duplicated, swapped or corrupted. */
+  /** Messages may be lost, duplicated or swapped. */
   isAltering = false;
   /** When the bandwidth limit allows the next byte. */
   #freeAtMs = 0;
@@ -78,7 +71,7 @@ export class Link {
     const state = { ...this.state, ...change };
     this.state = state;
     this.isHolding = state.cut === "drop" || state.cut === "refuse";
-    this.isAltering = state.corrupt !== null || state.packet !== null;
+    this.isAltering = state.packet !== null;
     this.isUnaffected = !this.isHolding && !this.isAltering && state.latency === null && state.bytesPerSecond === null;
     if (state.bytesPerSecond === null) this.#freeAtMs = 0;
     // Observers may be added or removed during the iteration; a Set allows that.

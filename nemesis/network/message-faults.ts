@@ -1,5 +1,5 @@
 /**
- * Message faults for one direction of one connection: loss, duplication, reordering, corruption.
+ * Message faults for one direction of one connection: loss, duplication and reordering.
  *
  * TCP is a byte stream, so messages can be told apart only with framing. A message that has partly passed when the
  * faults begin is left alone, and a partly received one is released when they end.
@@ -20,7 +20,7 @@ const LINE_FEED = 0x0a;
 /** Longer data without a line feed does not count as a message and passes unchanged. */
 const MESSAGE_BYTES_MAX = 2 ** 20;
 
-export class MessageCorrupter {
+export class MessageFaults {
   readonly #link: Link;
   readonly #framing: Framing | null;
   #spared: number;
@@ -61,7 +61,7 @@ export class MessageCorrupter {
 
   /** Applies the faults and returns the bytes to forward. */
   alter(bytes: Buffer): readonly Buffer[] {
-    if (this.#framing === null) return [this.#flipBit(bytes, bytes.length)];
+    if (this.#framing === null) return [bytes];
     const out: Buffer[] = [];
     const all = this.#partial === null ? bytes : Buffer.concat([this.#partial, bytes]);
     this.#partial = null;
@@ -108,33 +108,18 @@ export class MessageCorrupter {
       count.lostMessages += 1;
       return;
     }
-    const sent = this.#flipBit(message, message.length - 1);
     if (this.#held === null && draw() < reorder) {
-      this.#held = sent;
+      this.#held = message;
       return;
     }
-    out.push(sent);
+    out.push(message);
     if (draw() < duplicate) {
       count.duplicatedMessages += 1;
-      out.push(sent);
+      out.push(message);
     }
     if (this.#held === null) return;
     count.reorderedMessages += 1;
     out.push(this.#held);
     this.#held = null;
-  }
-
-  /**
-   * Flips one bit among the first `length` bytes with the configured probability. Copies the bytes before changing
-   * them.
-   */
-  #flipBit(bytes: Buffer, length: number): Buffer {
-    const { count, draw, state } = this.#link;
-    if (state.corrupt === null || length <= 0 || draw() >= state.corrupt) return bytes;
-    const copy = Buffer.from(bytes);
-    const at = Math.floor(draw() * length);
-    copy[at] = (copy[at] ?? 0) ^ (1 << Math.floor(draw() * 8));
-    count.corruptedBytes += 1;
-    return copy;
   }
 }

@@ -308,8 +308,7 @@ function findFreeSubnet(first: number): string {
 
 function needsLinks(fault: Fault, hasNetem: boolean): boolean {
   if (fault.f === "delay") return !hasNetem || !NETEM_DISTRIBUTIONS.includes(fault.distribution ?? "uniform");
-  if (fault.f === "partition") return !isFilterMode(fault.mode);
-  return fault.f === "slow-close" || fault.f === "corrupt";
+  return fault.f === "partition" && !isFilterMode(fault.mode);
 }
 
 const isFilterMode = (mode = "drop"): boolean => FILTER_MODES.some((one) => one === mode);
@@ -328,8 +327,6 @@ const combineNetworks = (kernel: KernelNetwork, links: Links): Network => ({
   packet: (...args) => kernel.packet(...args),
   delay: (...args) => links.delay(...args),
   bandwidth: (...args) => links.bandwidth(...args),
-  slowClose: (...args) => links.slowClose(...args),
-  corrupt: (...args) => links.corrupt(...args),
   counters: async () => {
     const [filtered, relayed] = await Promise.all([kernel.counters(), links.counters()]);
     return filtered.map((own) => {

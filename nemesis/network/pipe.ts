@@ -8,7 +8,7 @@
 
 import type { LinkEndpoint } from "./endpoint.js";
 import type { Link, LinkObserver } from "./link.js";
-import { type Framing, MessageCorrupter } from "./message-faults.js";
+import { type Framing, MessageFaults } from "./message-faults.js";
 import { MessageRecorder, type MessageLog } from "./message-log.js";
 
 /** Overhead counted for every queued chunk, so that many tiny chunks are bounded too. */
@@ -42,7 +42,7 @@ export class Pipe implements LinkObserver {
   readonly #link: Link;
   readonly #source: LinkEndpoint;
   readonly #bufferBytesMax: number;
-  readonly #corrupter: MessageCorrupter;
+  readonly #messageFaults: MessageFaults;
   readonly #recorder: MessageRecorder | null;
   #sink: LinkEndpoint | null = null;
   #queue: Waiting[] = [];
@@ -60,7 +60,7 @@ export class Pipe implements LinkObserver {
     this.#link = link;
     this.#source = source;
     this.#bufferBytesMax = bufferBytesMax;
-    this.#corrupter = new MessageCorrupter(link, framing);
+    this.#messageFaults = new MessageFaults(link, framing);
     this.#recorder = messageLog === null ? null : new MessageRecorder(messageLog, link, connection);
     link.addObserver(this);
     source.setReceiver((bytes) => this.#receive(bytes));
@@ -93,13 +93,12 @@ export class Pipe implements LinkObserver {
   linkChanged(): void {
     const { isHolding, isAltering, state } = this.#link;
     if (isHolding) for (const item of this.#queue) this.#hold(item);
-    if (!isAltering) for (const bytes of this.#corrupter.release()) this.#enqueue(bytes);
-    const { latency, bytesPerSecond, slowCloseMs } = state;
+    if (!isAltering) for (const bytes of this.#messageFaults.release()) this.#enqueue(bytes);
+    const { latency, bytesPerSecond } = state;
     if (bytesPerSecond === null) {
       // Without a bandwidth limit, queued chunks need not wait longer than a new chunk would.
       const lateMs = latency === null ? 0 : performance.now() + latency.latencyMs + latency.jitterMs;
-      for (const item of this.#queue)
-        if (item.bytes !== null || slowCloseMs === null) item.dueMs = Math.min(item.dueMs, lateMs);
+      for (const item of this.#queue) item.dueMs = Math.min(item.dueMs, lateMs);
       this.#lastDueMs = Math.min(this.#lastDueMs, lateMs);
     }
     this.#flush();
@@ -115,9 +114,9 @@ export class Pipe implements LinkObserver {
       this.#queue.length === 0 &&
       sink !== null &&
       !this.#isSinkFull &&
-      !this.#corrupter.isHolding
+      !this.#messageFaults.isHolding
     ) {
-      this.#corrupter.trackUnaltered(chunk);
+      this.#messageFaults.trackUnaltered(chunk);
       this.#recorder?.recordPassed(chunk);
       this.#write(sink, chunk);
       return sink.writableLength > 0;
@@ -125,11 +124,11 @@ export class Pipe implements LinkObserver {
     // Copies queued bytes, so that they do not occupy a whole read buffer.
     const bytes = Buffer.from(chunk);
     this.#recorder?.recordReceived(bytes);
-    if (link.isAltering || this.#corrupter.isHolding) {
-      for (const piece of this.#corrupter.alter(bytes)) this.#enqueue(piece);
+    if (link.isAltering || this.#messageFaults.isHolding) {
+      for (const piece of this.#messageFaults.alter(bytes)) this.#enqueue(piece);
       this.#awaitSwap();
     } else {
-      this.#corrupter.trackUnaltered(bytes);
+      this.#messageFaults.trackUnaltered(bytes);
       this.#enqueue(bytes);
     }
     this.#flush();
@@ -138,10 +137,10 @@ export class Pipe implements LinkObserver {
 
   /** Releases a message that waits to be swapped if no other one comes. */
   #awaitSwap(): void {
-    if (!this.#corrupter.isSwapping || this.#swap !== null) return;
+    if (!this.#messageFaults.isSwapping || this.#swap !== null) return;
     this.#swap = setTimeout(() => {
       this.#swap = null;
-      for (const bytes of this.#corrupter.releaseSwap()) this.#enqueue(bytes);
+      for (const bytes of this.#messageFaults.releaseSwap()) this.#enqueue(bytes);
       this.#flush();
     }, SWAP_MAX_MS);
   }
@@ -149,17 +148,9 @@ export class Pipe implements LinkObserver {
   #finish(ending: "end" | "reset"): void {
     if (this.#isDiscarding || (this.#hasEnded && ending === "end")) return;
     this.#hasEnded = true;
-    for (const bytes of this.#corrupter.release()) this.#enqueue(bytes);
-    const { slowCloseMs } = this.#link.state;
-    const dueMs = this.#link.dueMs(0);
-    if (slowCloseMs !== null) this.#link.count.slowCloses += 1;
-    this.#push({ bytes: null, ending }, slowCloseMs === null ? dueMs : this.#endMs(dueMs) + slowCloseMs);
+    for (const bytes of this.#messageFaults.release()) this.#enqueue(bytes);
+    this.#push({ bytes: null, ending }, this.#link.dueMs(0));
     this.#flush();
-  }
-
-  /** Time of the last byte: a slow close counts from there. */
-  #endMs(dueMs: number): number {
-    return Math.max(dueMs, this.#lastDueMs, performance.now());
   }
 
   #enqueue(bytes: Buffer): void {

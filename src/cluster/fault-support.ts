@@ -37,7 +37,7 @@ type PartSupport = Omit<FaultSupport, "hasLeader">;
 const RESTARTS = ["kill", "crash-loop", "rolling"] as const;
 
 const LINKS: PartSupport = {
-  kinds: ["partition", "delay", "bandwidth", "slow-close", "corrupt", "packet"],
+  kinds: ["partition", "delay", "bandwidth", "packet"],
   cutModes: CUT_MODES,
 };
 

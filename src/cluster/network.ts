@@ -95,8 +95,6 @@ function addClientLinks(network: ClusterNetwork, links: Links): ClusterNetwork {
       heal: (from, to) => choose(from, to).heal(from, to),
       delay: async (from, to, delay) => choose(from, to).delay?.(from, to, delay),
       bandwidth: async (from, to, limit) => choose(from, to).bandwidth?.(from, to, limit),
-      slowClose: shared?.slowClose?.bind(shared),
-      corrupt: shared?.corrupt?.bind(shared),
       packet: shared?.packet?.bind(shared),
       counters: async () => (await Promise.all([shared?.counters() ?? [], links.counters()])).flat(),
     },

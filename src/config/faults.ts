@@ -46,8 +46,6 @@ const SETTINGS = {
     distributions: option("how delays vary", someOf(DISTRIBUTIONS)),
   },
   bandwidth: { bytes: option("bytes per second of a link", numbers("bandwidth.bytes")) },
-  "slow-close": { time: option("delay of the end of a connection", times("slow-close.time")) },
-  corrupt: { rate: option("probability that a chunk of bytes is changed", numbers("corrupt.rate")) },
   packet: {
     loss: option("probability that a message is lost", numbers("packet.loss")),
     duplicate: option("probability that a message arrives twice", numbers("packet.duplicate")),
@@ -117,8 +115,6 @@ export const faults = {
   pause: defineFault("pause", {}),
   delay: defineFault("delay", SETTINGS.delay),
   bandwidth: defineFault("bandwidth", SETTINGS.bandwidth),
-  slowClose: defineFault("slow-close", SETTINGS["slow-close"]),
-  corrupt: defineFault("corrupt", SETTINGS.corrupt),
   packet: defineFault("packet", SETTINGS.packet),
   crashLoop: defineFault("crash-loop", SETTINGS["crash-loop"]),
   rolling: defineFault("rolling", {}),

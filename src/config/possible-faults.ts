@@ -24,7 +24,6 @@ const HAZARDOUS: {
   "disk-errors": { kind: "disk", param: "disk.failures", values: ["full", "read-only", "errors"] },
   wipe: { kind: "wipe" },
   clock: { kind: "clock" },
-  corrupt: { kind: "corrupt" },
 };
 
 export interface PossibleFault {
@@ -113,8 +112,7 @@ const TURN_S = 3;
 
 /** Replaces `--nemesis all` by the kinds. Drawn ones take turns by default, because together they would let nothing succeed. */
 export function expandAllFaults(calm: PlannedTest, options: GivenOptions, replan: Replan): ParseResult<GivenOptions> {
-  // Many databases keep their connections open, and a fault without effect would make the run unknown.
-  const possible = listPossibleFaults(calm, replan).filter(({ kind }) => kind !== "slow-close");
+  const possible = listPossibleFaults(calm, replan);
   const promised = possible.filter(({ keepsClaims }) => keepsClaims);
   const faults = promised.length > 0 ? promised : possible;
   if (faults.length === 0) return { ok: false, problems: ["--nemesis all: this cluster supports no faults"] };

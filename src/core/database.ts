@@ -123,7 +123,7 @@ export interface Promised {
 }
 
 /** Faults that a correct database need not survive. A campaign and `--nemesis all` use only those that it names. */
-export const HAZARDS = ["power-failure", "file-damage", "disk-errors", "wipe", "clock", "corrupt"] as const;
+export const HAZARDS = ["power-failure", "file-damage", "disk-errors", "wipe", "clock"] as const;
 export type Hazard = (typeof HAZARDS)[number];
 
 export const FAILOVER_MS = 2000;

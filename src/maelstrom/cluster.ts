@@ -76,7 +76,7 @@ const MESSAGES_MAX = 100;
 const HARDWARE = { clock: "libfaketime", disk: "libfiu" } as const;
 
 /** The simulated network carries messages, not bytes. */
-const BYTE_FAULTS: readonly FaultKind[] = ["bandwidth", "slow-close", "corrupt"];
+const BYTE_FAULTS: readonly FaultKind[] = ["bandwidth"];
 
 /** The faults that a `MaelstromCluster` will support. */
 export function describeMaelstromSupport(): FaultSupport {

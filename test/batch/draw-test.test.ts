@@ -99,7 +99,7 @@ test("a definition gets only the faults and the nodes under which it keeps its p
   const plain = drawMany(await defineStore({}), {}, 40);
   expect(sizesOf(plain)).toEqual(new Set([3]));
   expect([...kindsOf(plain)]).toEqual(expect.arrayContaining(["partition", "kill", "pause"]));
-  for (const kind of ["damage", "wipe", "corrupt", "clock"]) expect([...kindsOf(plain)]).not.toContain(kind);
+  for (const kind of ["damage", "wipe", "clock"]) expect([...kindsOf(plain)]).not.toContain(kind);
 
   const campaign = { nodes: [1, 5], withFaults: ["wipe"], withoutFaults: ["pause", "kill-all"] } as const;
   const offered = drawMany(await defineStore({ campaign }), {}, 80);
@@ -134,7 +134,6 @@ test("--nemesis all has every fault that the cluster supports and that keeps the
   });
   expect(all.nemesis.faults).toEqual(expect.arrayContaining(["partition", "kill", "pause", "rolling", "wipe"]));
   expect(all.nemesis.faults).not.toContain("damage");
-  expect(all.nemesis.faults).not.toContain("slow-close");
   expect(new Set(schedule.faults.map(({ fault }) => fault.f))).toEqual(new Set(all.nemesis.faults));
   // Also where the network has only some ways to cut a link.
   const simulated = resolveTest(REFERENCE_SOURCE, { nemesis: "all", mode: "raft", simulate: true });

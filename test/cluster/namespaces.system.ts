@@ -33,7 +33,7 @@ test.runIf(can)(
       portBase: null,
       network: "namespaces",
       journal,
-      faults: [{ f: "corrupt", links: [], probability: 0.1 }],
+      faults: [{ f: "delay", links: [], latencyMs: 1, distribution: "exponential" }],
     });
     try {
       expect(listSupportedFaults(cluster.system)).toEqual(

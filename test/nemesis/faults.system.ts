@@ -101,7 +101,7 @@ test("a flapping link alternates between cut and open, and is open at the end", 
 });
 
 test("each link fault is effective according to its own counter, and ends", async () => {
-  const { cluster, injector } = await startCluster();
+  const { injector } = await startCluster();
   const links = [link];
   const faults: readonly (readonly [Fault, RegExp])[] = [
     [
@@ -109,7 +109,6 @@ test("each link fault is effective according to its own counter, and ends", asyn
       /[1-9]\d* bytes delayed on 1 of 1/,
     ],
     [{ f: "bandwidth", links, bytesPerSecond: 200 }, /[1-9]\d* bytes throttled on 1 of 1/],
-    [{ f: "corrupt", links, probability: 0.5 }, /[1-9]\d* bytes corrupted/],
     [{ f: "packet", links, effects: { loss: 0.5 } }, /[1-9]\d* messages lost, 0 duplicated, 0 reordered/],
   ];
   for (const [fault, pattern] of faults) {
@@ -117,11 +116,6 @@ test("each link fault is effective according to its own counter, and ends", asyn
     await waitForEvidence(injected, pattern);
     expect(await undo(injected)).toMatch(pattern);
   }
-  const injected = await inject(injector, { f: "slow-close", links, delayMs: 50 });
-  const { connect } = await import("node:net");
-  connect(cluster.links.address("n1", "n2")).end("bye");
-  await waitUntil("the close is delayed", async () => (await injected.evidence()).effective);
-  expect(await undo(injected)).toMatch(/1 closes delayed/);
   expect(await injector.revertAll()).toEqual([]);
 });
 

@@ -35,8 +35,6 @@ export const FAULTS: readonly Fault[] = [
   { f: "pause", who },
   { f: "delay", links, latencyMs: 50, jitterMs: 0 },
   { f: "bandwidth", links, bytesPerSecond: 10 },
-  { f: "slow-close", links, delayMs: 50 },
-  { f: "corrupt", links, probability: 1 },
   { f: "packet", links, effects: { loss: 1 } },
   { f: "crash-loop", who, upMs: 5_000, downMs: 5_000 },
   { f: "rolling", who, downMs: 10, gapMs: 10 },
@@ -58,8 +56,6 @@ const noOpNetwork: Network = {
   heal: nothing,
   delay: nothing,
   bandwidth: nothing,
-  slowClose: nothing,
-  corrupt: nothing,
   packet: nothing,
   counters: () =>
     Promise.resolve(

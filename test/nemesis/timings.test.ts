@@ -32,7 +32,7 @@ function drawFaults(options: Partial<ScheduleOptions>): readonly TimedFault[] {
 const endOf = ({ atMs, forMs }: TimedFault): number => atMs + forMs;
 const overlap = (a: TimedFault, b: TimedFault): boolean => a.atMs < endOf(b) && b.atMs < endOf(a);
 const kindsOf = (faults: readonly TimedFault[]): FaultKind[] => faults.map(({ fault }) => fault.f);
-const links = ["partition", "delay", "bandwidth", "corrupt"] as const;
+const links = ["partition", "delay", "bandwidth", "packet"] as const;
 
 const anyOptions = fc.record({
   kinds: fc.subarray([...DRAWN_KINDS], { minLength: 1, maxLength: 5 }),

@@ -24,8 +24,6 @@ const DESCRIPTIONS: readonly (readonly [Fault, string])[] = [
     "2 links delayed by 50 ± 10 ms (pareto)",
   ],
   [{ f: "bandwidth", links, bytesPerSecond: 10_000 }, "2 links limited to 10,000 bytes per second"],
-  [{ f: "slow-close", links, delayMs: 200 }, "connections on 2 links close 200 ms late"],
-  [{ f: "corrupt", links, probability: 0.125 }, "2 links: a bit flipped in 12.5 % of the chunks"],
   [{ f: "packet", links, effects: { loss: 0.1, reorder: 0.05 } }, "2 links: 10 % of the messages lost, 5 % reordered"],
   [{ f: "crash-loop", who, upMs: 300, downMs: 160 }, "SIGKILL n1 and n2 repeatedly: 300 ms up, 160 ms down"],
   [{ f: "rolling", who, downMs: 200, gapMs: 100 }, "SIGTERM n1 and n2 one by one: 200 ms down, 100 ms in between"],

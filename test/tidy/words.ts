@@ -15,7 +15,7 @@ const OLD_NAMES: { readonly [old: string]: string } = {
   graves: "tombstone GC",
   grip: "injection context",
   letGo: "revert",
-  mangler: "message corrupter",
+  mangler: "message faults",
   overhear: "message capture",
   reign: "leader state",
   starver: "CPU throttle",

@@ -55,7 +55,7 @@ export const QUORUM_SETTINGS = {
 const REPAIRS = { readRepair: [null, "off"], hintedHandoff: [null, "50"], antiEntropy: [null, "100"] };
 /** No drawn fault holds a message for as long. */
 const DELAY_MAX_MS = 5000;
-const DELAYING_FAULTS = ["partition", "pause", "delay", "bandwidth", "packet", "slow-close", "starve", "disk"];
+const DELAYING_FAULTS = ["partition", "pause", "delay", "bandwidth", "packet", "starve", "disk"];
 const CRASHING_FAULTS = ["kill", "crash-loop", "rolling", "damage", "remove"];
 
 export const QUORUM_MODE: Mode<QuorumConfig> = {

@@ -27,8 +27,6 @@ test("a kind is supported if every node can apply and undo it", () => {
       heal: never,
       delay: never,
       bandwidth: never,
-      slowClose: never,
-      corrupt: never,
       packet: never,
       counters: never,
     },

@@ -66,37 +66,6 @@ test("all connections of a link share its bandwidth, and removing the limit rele
   await expect(relay.bandwidth("n1", "n2", 0)).rejects.toThrow("invalid bandwidth: 0");
 });
 
-test("a slow close delivers bytes immediately and delays only the end", async () => {
-  const { relay, near, far, counters } = await connectNodes();
-  await relay.slowClose("n1", "n2", 1_000);
-  const start = performance.now();
-  near.socket.end("last words");
-  await far.waitFor("last words");
-  const wordsMs = performance.now() - start;
-  await waitUntil("the end", () => far.hasEnded);
-  const endMs = performance.now() - start;
-  expect(endMs).toBeGreaterThanOrEqual(1_000);
-  expect(endMs - wordsMs).toBeGreaterThan(300);
-  expect((await counters()).slowCloses).toBe(1);
-});
-
-test("corruption flips one bit per affected chunk and keeps its length", async () => {
-  const { relay, near, far, counters } = await connectNodes();
-  await relay.corrupt("n1", "n2", 1);
-  let chunks = 0;
-  for (; chunks < 10; chunks++) {
-    near.send(Buffer.alloc(100));
-    await waitUntil("it arrives", () => far.received.length === 100 * (chunks + 1));
-  }
-  const bits = [...far.received].reduce((sum, byte) => sum + byte.toString(2).replaceAll("0", "").length, 0);
-  expect(bits).toBe(chunks);
-  expect((await counters()).corruptedBytes).toBe(chunks);
-  await relay.corrupt("n1", "n2", null);
-  near.send(Buffer.alloc(100));
-  await waitUntil("the rest", () => far.received.length === 1_100);
-  expect((await counters()).corruptedBytes).toBe(chunks);
-});
-
 test("messages are lost with the requested probability, and the others arrive complete and in order", async () => {
   const { relay, near, far, counters } = await connectNodes(LINES);
   await relay.packet?.("n1", "n2", { loss: 0.3 });

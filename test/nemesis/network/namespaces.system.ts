@@ -202,15 +202,11 @@ test.runIf(can)(
   },
 );
 
-test.runIf(can)("what TCP repairs is unsupported: corrupted, duplicated and reordered packets", () => {
+test.runIf(can)("what TCP repairs is unsupported: duplicated and reordered packets", () => {
   const system = { targets: [], network: network.faults };
   const packet: Fault = { f: "packet", links: [], effects: { loss: 0.1, reorder: 0.1 } };
   expect(explainUnsupported(describeSupport(system), { fault: packet })).toBe(
     "unsupported packet effect: reorder (supported: loss)",
-  );
-  const corrupt: Fault = { f: "corrupt", links: [], probability: 1 };
-  expect(explainUnsupported(describeSupport(system), { fault: corrupt })).toBe(
-    "the network does not support this fault",
   );
 });
 

@@ -80,8 +80,6 @@ at 0s kill n1,n2 signal=term for 1s
 at 0s pause minority flap=20ms/10ms for 1s
 at 0s delay n1 <> n2 latency=50ms jitter=10ms distribution=pareto for 1s
 at 0s bandwidth n1 bytes=10k for 1s
-at 0s slow-close all by=200ms for 1s
-at 0s corrupt n1 > n2 probability=0.1 for 1s
 at 0s packet n1 > n2 loss=0.1 reorder=0.5 for 1s
 at 0s crash-loop n1 up=100ms down=50ms for 1s
 at 0s rolling all down=100ms gap=1s signal=SIGKILL for 1s
@@ -121,8 +119,6 @@ at 0s custom compact n1 for 1s
       distribution: "pareto",
     },
     { links: expect.objectContaining({ length: 4 }), bytesPerSecond: 10_000 },
-    { links: expect.objectContaining({ length: 6 }), delayMs: 200 },
-    { probability: 0.1 },
     { effects: { loss: 0.1, reorder: 0.5 } },
     { upMs: 100, downMs: 50 },
     { who: nodes, downMs: 100, gapMs: 1_000, signal: "SIGKILL" },
