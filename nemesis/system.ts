@@ -34,13 +34,9 @@ export type NodeSelector = readonly NodeName[] | "leader";
  * How a cut link from > to behaves:
  *
  * - drop: no traffic. Bytes and handshakes are held until the heal.
- * - refuse: new connections from `from` are refused; traffic on open ones is held, as with a rejecting firewall.
  * - reset: open connections are reset at both ends, new ones as soon as they are accepted.
- * - hang: open connections keep working; new ones from `from` are accepted but get no answer until the heal.
- * - half-open: open connections are reset at `from` only. What `to` sends is discarded, and it sees the reset when it
- *   sends after the heal. New connections work.
  */
-export const CUT_MODES = ["drop", "refuse", "reset", "hang", "half-open"] as const;
+export const CUT_MODES = ["drop", "reset"] as const;
 export type CutMode = (typeof CUT_MODES)[number];
 
 /**
@@ -140,9 +136,7 @@ export interface LinkCounters {
   /** Connections attempted while the link was cut. */
   readonly heldConnections: number;
   readonly delayedBytes: number;
-  /** Connections refused by a cut. */
-  readonly refusedConnections?: number;
-  /** Connections reset by a cut, at one end or both. */
+  /** Connections reset by a cut. */
   readonly resetConnections?: number;
   /** Bytes delayed by a bandwidth limit. */
   readonly throttledBytes?: number;

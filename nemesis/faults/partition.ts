@@ -1,5 +1,5 @@
 /**
- * Cuts links between nodes, or between nodes and clients. The evidence is the traffic that was held, reset or refused,
+ * Cuts links between nodes, or between nodes and clients. The evidence is the traffic that was held or reset,
  * unless the nodes had another way to each other.
  */
 
@@ -236,11 +236,7 @@ async function cutLinks(context: InjectionContext, fault: Values<typeof fields>)
       ["heldBytes", "bytes"],
       ["heldConnections", "connections held"],
     ],
-    otherCounts: [
-      ["resetConnections", "connections reset"],
-      // Includes the relay's own probe: only the operating system sees refused connections.
-      ["refusedConnections", "connections refused"],
-    ],
+    otherCounts: [["resetConnections", "connections reset"]],
     record: {
       shape,
       grudge: actual,

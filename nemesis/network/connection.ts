@@ -26,8 +26,6 @@ export class Connection implements LinkObserver {
   readonly #forward: Pipe;
   #node: LinkEndpoint | null = null;
   #backward: Pipe | null = null;
-  /** After a half-open cut: the endpoint that still believes the connection is open, and the link that was cut. */
-  #halfOpen: { readonly remaining: LinkEndpoint; readonly link: Link } | null = null;
 
   constructor(dialler: LinkEndpoint, options: ConnectionOptions) {
     const { forward, backward } = options;
@@ -36,7 +34,7 @@ export class Connection implements LinkObserver {
     this.#forward = new Pipe(forward, dialler, options.pipes);
     dialler.on("end", () => this.#cancelDial());
     dialler.on("close", () => this.#handleClose());
-    if (forward.blocksDial) forward.count.heldConnections += 1;
+    if (forward.isHolding) forward.count.heldConnections += 1;
     if (backward.isHolding) backward.count.heldConnections += 1;
     forward.addObserver(this);
     backward.addObserver(this);
@@ -45,7 +43,6 @@ export class Connection implements LinkObserver {
 
   /** Dials the node as soon as both directions are open. */
   linkChanged(): void {
-    this.#resetHalfOpen(false);
     const { forward, backward, upstream, pipes } = this.#options;
     if (this.#node !== null || this.#dialler.destroyed) return;
     const resetting = [forward, backward].find((link) => link.state.cut === "reset");
@@ -53,7 +50,7 @@ export class Connection implements LinkObserver {
       this.resetBoth(resetting);
       return;
     }
-    if (forward.blocksDial || backward.isHolding) return;
+    if (forward.isHolding || backward.isHolding) return;
     this.#stopObserving();
     const address = upstream();
     if (address === null) {
@@ -86,37 +83,12 @@ export class Connection implements LinkObserver {
     if (this.#node !== null && !this.#node.destroyed) this.#node.reset();
   }
 
-  /** Resets only the endpoint that this link comes from. The other one gets no signal, and its bytes are discarded. */
-  makeHalfOpen(link: Link): void {
-    const node = this.#node;
-    if (node === null || this.#halfOpen !== null || this.#dialler.destroyed || node.destroyed) return;
-    const [gone, remaining] = link === this.#options.forward ? [this.#dialler, node] : [node, this.#dialler];
-    link.count.resetConnections += 1;
-    this.#halfOpen = { remaining, link };
-    this.#forward.discard();
-    this.#backward?.discard();
-    gone.reset();
-    link.addObserver(this);
-    remaining.setReceiver(() => {
-      this.#resetHalfOpen(true);
-      return false;
-    });
-    remaining.on("end", () => this.#resetHalfOpen(true));
-  }
-
   destroy(): void {
     this.#dialler.destroy();
     this.#node?.destroy();
     this.#stopObserving();
     this.#forward.discard();
     this.#backward?.discard();
-  }
-
-  /** After the heal, resets the remaining endpoint if it has sent something or has ended its side. */
-  #resetHalfOpen(hasSent: boolean): void {
-    if (this.#halfOpen === null || this.#halfOpen.link.state.cut === "half-open") return;
-    const { remaining } = this.#halfOpen;
-    if (hasSent || remaining.readableEnded) remaining.reset();
   }
 
   #cancelDial(): void {

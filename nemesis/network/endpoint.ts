@@ -63,10 +63,6 @@ export class LinkEndpoint {
   }
 
   /** All data and the end of the stream have arrived. */
-  get readableEnded(): boolean {
-    return this.#socket.readableEnded;
-  }
-
   /** Bytes written but not yet sent. They are still in the writer's buffer. */
   get writableLength(): number {
     return this.#socket.writableLength;

@@ -5,10 +5,6 @@
 
 import type { CutMode } from "../system.js";
 
-/** Cut modes that a packet filter supports; `hang` and `half-open` need control over the connection itself. */
-export const FILTER_MODES = ["drop", "refuse", "reset"] as const satisfies readonly CutMode[];
-export type FilterMode = (typeof FILTER_MODES)[number];
-
 /** Filter for the packets of one directed link, where one end of it runs. */
 export interface LinkFilter {
   /** Unique there; also the suffix of the counters' names. */
@@ -16,7 +12,7 @@ export interface LinkFilter {
   /** nft expression that selects the packets, such as `iifname "eth0"`. */
   readonly match: string;
   readonly way: "in" | "out";
-  readonly cut: FilterMode | null;
+  readonly cut: CutMode | null;
   /** Share of packets that are lost, 0 to 1. */
   readonly loss: number;
 }
@@ -28,7 +24,7 @@ export interface PacketClass {
   readonly class: string;
 }
 
-const COUNTERS = ["passed", "held", "dials", "refused", "reset", "lost"] as const;
+const COUNTERS = ["passed", "held", "dials", "reset", "lost"] as const;
 type FilterCounter = (typeof COUNTERS)[number];
 
 export const TABLE = "kvtest";
@@ -68,7 +64,6 @@ function formatLinkRules(filter: LinkFilter): readonly string[] {
   const dial = "tcp flags & (syn | ack) == syn";
   const lossPerMille = Math.round(1000 * loss);
   return [
-    ...(cut === "refuse" ? [`${all} ${dial} ${count("refused")} reject with tcp reset`] : []),
     // Lets resets through that answer our own rejects: they tell the local end of the connection.
     ...(cut === "reset"
       ? [`${all} tcp flags rst accept`, `${all} meta l4proto tcp ${count("reset")} reject with tcp reset`]
@@ -148,7 +143,6 @@ export function parseFilterCounts(json: string): ReadonlyMap<string, FilterCount
       passed: none,
       held: none,
       dials: none,
-      refused: none,
       reset: none,
       lost: none,
     };

@@ -3,12 +3,10 @@
  * control delays packets and limits their rate where they leave.
  */
 
-import { CLIENTS, type CutMode, type NodeName, type PacketEffects } from "../system.js";
+import { CLIENTS, CUT_MODES, type CutMode, type NodeName, type PacketEffects } from "../system.js";
 import type { LinkCounters, LinkDelay, Network } from "../system.js";
 import {
-  FILTER_MODES,
   type FilterCounts,
-  type FilterMode,
   formatFilterRules,
   formatFilterTable,
   type LinkFilter,
@@ -44,7 +42,7 @@ export interface KernelNetworkOptions {
 interface KernelLink {
   readonly from: NodeName;
   readonly to: NodeName;
-  cut: FilterMode | null;
+  cut: CutMode | null;
   loss: number;
   shape: TrafficShape;
   isShaped: boolean;
@@ -55,7 +53,7 @@ interface KernelLink {
 }
 
 export class KernelNetwork implements Network {
-  readonly cutModes = FILTER_MODES;
+  readonly cutModes = CUT_MODES;
   readonly packetEffects = ["loss"] as const;
   readonly distributions = NETEM_DISTRIBUTIONS;
   readonly delay?: NonNullable<Network["delay"]>;
@@ -99,10 +97,7 @@ export class KernelNetwork implements Network {
   }
 
   async cut(from: NodeName, to: NodeName, mode: CutMode = "drop"): Promise<void> {
-    const known = FILTER_MODES.find((one) => one === mode);
-    if (known === undefined)
-      throw new Error(`unsupported cut mode: ${mode} (expected one of ${FILTER_MODES.join(", ")})`);
-    this.#link(from, to).cut = known;
+    this.#link(from, to).cut = mode;
     await this.#update(from, to);
   }
 
@@ -133,7 +128,6 @@ export class KernelNetwork implements Network {
         passedBytes: counts?.passed.bytes ?? 0,
         heldBytes: counts?.held.bytes ?? 0,
         heldConnections: counts?.dials.packets ?? 0,
-        refusedConnections: counts?.refused.packets ?? 0,
         resetConnections: counts?.reset.packets ?? 0,
         lostMessages: counts?.lost.packets ?? 0,
       };

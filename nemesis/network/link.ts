@@ -30,7 +30,6 @@ const zeroCounters = () => ({
   heldBytes: 0,
   heldConnections: 0,
   delayedBytes: 0,
-  refusedConnections: 0,
   resetConnections: 0,
   throttledBytes: 0,
   lostMessages: 0,
@@ -70,17 +69,12 @@ export class Link {
   set(change: Partial<LinkState>): void {
     const state = { ...this.state, ...change };
     this.state = state;
-    this.isHolding = state.cut === "drop" || state.cut === "refuse";
+    this.isHolding = state.cut === "drop";
     this.isAltering = state.packet !== null;
     this.isUnaffected = !this.isHolding && !this.isAltering && state.latency === null && state.bytesPerSecond === null;
     if (state.bytesPerSecond === null) this.#freeAtMs = 0;
     // Observers may be added or removed during the iteration; a Set allows that.
     for (const observer of this.#observers) observer.linkChanged();
-  }
-
-  /** Whether connections dialled over this link cannot be established now. */
-  get blocksDial(): boolean {
-    return this.isHolding || this.state.cut === "hang";
   }
 
   /** Not seeded: the order of bytes in a real network is not reproducible either. */

@@ -19,7 +19,7 @@ import type { Fault } from "../fault.js";
 import { findExecutable, runSystemTool } from "../host/run-program.js";
 import { CLIENTS, type Network, type NodeName } from "../system.js";
 import { AddressTranslation } from "./address-translation.js";
-import { FILTER_MODES, formatUserRules } from "./firewall.js";
+import { formatUserRules } from "./firewall.js";
 import { KernelNetwork } from "./kernel-network.js";
 import { openLinks } from "./links.js";
 import type { Links } from "./relay.js";
@@ -306,40 +306,24 @@ function findFreeSubnet(first: number): string {
   throw new Error("no free subnet for network namespaces in 198.18.0.0/15");
 }
 
-function needsLinks(fault: Fault, hasNetem: boolean): boolean {
-  if (fault.f === "delay") return !hasNetem || !NETEM_DISTRIBUTIONS.includes(fault.distribution ?? "uniform");
-  return fault.f === "partition" && !isFilterMode(fault.mode);
-}
+const needsLinks = (fault: Fault, hasNetem: boolean): boolean =>
+  fault.f === "delay" && !(hasNetem && NETEM_DISTRIBUTIONS.includes(fault.distribution ?? "uniform"));
 
-const isFilterMode = (mode = "drop"): boolean => FILTER_MODES.some((one) => one === mode);
-
-/** The kernel cuts and loses packets of all protocols. The links do the rest, to TCP connections. */
+/** The kernel cuts and loses packets of all protocols. The links delay and limit TCP connections. */
 const combineNetworks = (kernel: KernelNetwork, links: Links): Network => ({
-  cutModes: links.cutModes,
+  cutModes: kernel.cutModes,
   packetEffects: kernel.packetEffects,
   unaffected: "only TCP was affected, not UDP",
-  cut: async (from, to, mode) => {
-    const [cutting, other] = isFilterMode(mode) ? [kernel, links] : [links, kernel];
-    await cutting.cut(from, to, mode);
-    await other.heal(from, to);
-  },
-  heal: async (from, to) => void (await Promise.all([kernel.heal(from, to), links.heal(from, to)])),
+  cut: (...args) => kernel.cut(...args),
+  heal: (...args) => kernel.heal(...args),
   packet: (...args) => kernel.packet(...args),
   delay: (...args) => links.delay(...args),
   bandwidth: (...args) => links.bandwidth(...args),
   counters: async () => {
     const [filtered, relayed] = await Promise.all([kernel.counters(), links.counters()]);
     return filtered.map((own) => {
-      const other = relayed.find(({ from, to }) => from === own.from && to === own.to)!;
-      return {
-        ...other,
-        passedBytes: own.passedBytes,
-        lostMessages: own.lostMessages,
-        refusedConnections: own.refusedConnections,
-        heldBytes: own.heldBytes + other.heldBytes,
-        heldConnections: own.heldConnections + other.heldConnections,
-        resetConnections: (own.resetConnections ?? 0) + (other.resetConnections ?? 0),
-      };
+      const { delayedBytes, throttledBytes } = relayed.find(({ from, to }) => from === own.from && to === own.to)!;
+      return { ...own, delayedBytes, throttledBytes };
     });
   },
 });

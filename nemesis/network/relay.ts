@@ -142,15 +142,9 @@ export class Relay extends LinkEffects implements Links {
   /** Changes the state of a link; all link faults use this. */
   async set(from: NodeName, to: NodeName, change: Partial<LinkState>): Promise<void> {
     const link = this.#link(from, to);
-    const listener = this.#listeners.get(linkKey(from, to));
     link.set(change);
-    if (link.state.cut === "reset") this.#each(link, (connection) => connection.resetBoth(link));
-    if (change.cut === "half-open") this.#each(link, (connection) => connection.makeHalfOpen(link));
-    if (listener === undefined || change.cut === undefined) return;
-    if (change.cut === "refuse") {
-      await listener.stopListening();
-      link.count.refusedConnections += 1;
-    } else await listener.open();
+    if (link.state.cut !== "reset") return;
+    for (const connection of this.#connections) if (connection.uses(link)) connection.resetBoth(link);
   }
 
   async close(): Promise<void> {
@@ -158,10 +152,6 @@ export class Relay extends LinkEffects implements Links {
     for (const connection of this.#connections) connection.destroy();
     this.#connections.clear();
     await Promise.all(closed);
-  }
-
-  #each(link: Link, act: (connection: Connection) => void): void {
-    for (const connection of this.#connections) if (connection.uses(link)) act(connection);
   }
 
   async #listen(from: NodeName, to: NodeName): Promise<void> {

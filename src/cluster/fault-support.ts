@@ -48,7 +48,7 @@ const NETWORKS: { readonly [kind in NetworkKind]: PartSupport } = {
   // Only a connection shows whether the kernels of the hosts have netem.
   hosts: {
     kinds: ["partition", "delay", "bandwidth", "packet"],
-    cutModes: ["drop", "refuse", "reset"],
+    cutModes: CUT_MODES,
     packetEffects: ["loss"],
     distributions: NETEM_DISTRIBUTIONS,
     shapesClients: false,

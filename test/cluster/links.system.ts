@@ -46,8 +46,8 @@ test.runIf(process.platform === "linux")(
         expect(await passed()).toBeGreaterThan(before);
         before = await passed();
       }
-      await network?.cut(CLIENTS, "n1", "refuse");
-      for (const greeting of greetings) expect(await greeting()).toContain("ECONNREFUSED");
+      await network?.cut(CLIENTS, "n1", "reset");
+      for (const greeting of greetings) expect(await greeting()).not.toBe("hello");
       await network?.heal(CLIENTS, "n1");
       for (const greeting of greetings) expect(await greeting()).toBe("hello");
       // A restarted node has a new address, to which the link connects.

@@ -56,14 +56,10 @@ test("each cut mode is effective according to its own counter, and is healed", a
   const { cluster, injector } = await startCluster();
   const patterns = {
     drop: /[1-9]\d* bytes, \d+ connections held/,
-    refuse: /connections refused/,
     reset: /[1-9]\d* connections reset/,
-    hang: /0 bytes, [1-9]\d* connections held/,
-    "half-open": /[12] connections reset/,
   };
   for (const mode of CUT_MODES) {
     const fault: Fault = { f: "partition", shape: "one-way", grudge: { n2: ["n1"] }, mode };
-    if (mode === "hang") await cluster.links.cut("n1", "n2", "reset");
     const injected = await inject(injector, fault);
     await waitForEvidence(injected, patterns[mode]);
     const evidence = await undo(injected);

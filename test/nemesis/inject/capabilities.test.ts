@@ -54,8 +54,9 @@ test("the missing capability is reported", () => {
     "no way to set the clock of a node",
   );
   expect(why(system, { f: "partition", shape: "one", grudge, mode: "reset" })).toBeNull();
-  expect(why(system, { f: "partition", shape: "one", grudge, mode: "hang" })).toBe(
-    'the network does not support cut mode "hang"',
+  const onlyDrops = { ...system, network: { cut: never, heal: never, counters: never } };
+  expect(why(onlyDrops, { f: "partition", shape: "one", grudge, mode: "reset" })).toBe(
+    'the network does not support cut mode "reset"',
   );
   expect(why(system, { f: "partition", shape: "leader", grudge: "isolate-leader" })).toBe(
     "the system does not report its leader",

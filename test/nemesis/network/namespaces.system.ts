@@ -130,13 +130,7 @@ test.runIf(can)("a one-way cut drops packets in one direction only, and heals", 
   expect(await late).toBeGreaterThan(550);
 });
 
-test.runIf(can)("refuse refuses connections immediately, and reset resets them", async () => {
-  const refuse = await inject({ f: "partition", shape: "clients", grudge: { n1: [CLIENTS] }, mode: "refuse" });
-  const refused = await new Promise<NodeJS.ErrnoException>((resolve) =>
-    connect({ host: network.hostOf("n1"), port: PORT }).on("error", resolve),
-  );
-  expect(refused.code).toBe("ECONNREFUSED");
-  expect(await undoAndExpectEffective(refuse)).toContain("1 connections refused");
+test.runIf(can)("a cut by reset closes open connections", async () => {
   const socket = await dial("n1");
   const reset = await inject({ f: "partition", shape: "clients", grudge: { n1: [CLIENTS] }, mode: "reset" });
   const closed = new Promise((resolve) => socket.once("close", resolve));
