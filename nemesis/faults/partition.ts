@@ -101,8 +101,7 @@ const SHAPES = PARTITION_SHAPES.filter((shape) => shape !== "datacenter");
 function parsePartition(subject: string, options: StatementOptions): PartitionSubject {
   const { nodes, seed, index } = options;
   const shape = SHAPES.find((one) => one === subject);
-  if (shape !== undefined)
-    return { shape, grudge: drawGrudge(shape, nodes, createDraw(seed, index, "script"), { primaries: nodes }) };
+  if (shape !== undefined) return { shape, grudge: drawGrudge(shape, nodes, createDraw(seed, index, "script")) };
   if (!subject.includes("|")) {
     throw new StatementError(
       `"partition ${subject}": expected groups such as n1 | n2,n3, or a shape: ${SHAPES.join(", ")}`,
@@ -155,7 +154,7 @@ function placePartitions({ kind, options, halted }: PlacementContext) {
   return windows.map((window, index) => {
     const shape = shapes[index % shapes.length] ?? pickOne(shapes, 0);
     const pick = createDraw(options.seed, index, "grudge");
-    const drawn = drawGrudge(shape, options.nodes, pick, options);
+    const drawn = drawGrudge(shape, options.nodes, pick, options.datacenters);
     const isFixed = drawn === "isolate-leader" || shape === "datacenter";
     const grudge = isFixed ? drawn : avoidHaltedNodes(options, drawn, window, halted);
     return { ...window, pick, fields: { shape, grudge } };

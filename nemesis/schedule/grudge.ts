@@ -21,9 +21,7 @@ export const PARTITION_SHAPES = [
   "bridge",
   "one-way",
   "leader",
-  "fixed-halves",
   "minority-third",
-  "primaries",
   "clients",
   "datacenter",
 ] as const;
@@ -48,9 +46,7 @@ export const NODES_MIN: Readonly<Record<PartitionShape, number>> = {
   bridge: 3,
   "one-way": 2,
   leader: 2,
-  "fixed-halves": 2,
   "minority-third": 4,
-  primaries: 2,
   clients: 1,
   datacenter: 2,
 };
@@ -86,35 +82,24 @@ export function invertGrudge(
 export const listCutLinks = (grudge: Grudge): { from: NodeName; to: NodeName }[] =>
   Object.entries(grudge).flatMap(([to, senders]) => senders.map((from) => ({ from, to })));
 
-/** What a caller knows about the nodes, for the shapes `primaries` and `datacenter`. */
-export interface KnownNodes {
-  readonly primaries?: readonly NodeName[];
-  readonly datacenters?: readonly (readonly NodeName[])[];
-}
-
 /**
  * Draws the grudge of a shape for these nodes.
  *
- * Returns "isolate-leader" for the shape `leader`, because the leader is known only when the fault begins, and for
- * `primaries` if the nodes that accept writes are not given. With fewer than NODES_MIN nodes the grudge may be empty or
- * cut less than its name says: callers must check first.
+ * Returns "isolate-leader" for the shape `leader`, because the leader is known only when the fault begins. With fewer than
+ * NODES_MIN nodes the grudge may be empty or cut less than its name says: callers must check first.
  */
 export function drawGrudge(
   shape: PartitionShape,
   nodes: readonly NodeName[],
   pick: LabelledDraw,
-  { primaries, datacenters = [] }: KnownNodes = {},
+  datacenters: readonly (readonly NodeName[])[] = [],
 ): Grudge | "isolate-leader" {
   if (shape === "leader") return "isolate-leader";
   if (shape === "datacenter") return isolateOne(datacenters, pick);
-  if (shape === "fixed-halves") return split(nodes, Math.floor(nodes.length / 2));
-  if (shape !== "primaries") return SHAPES[shape](shuffle(nodes, pick, "order"), pick);
-  return primaries === undefined || primaries.length === 0
-    ? "isolate-leader"
-    : isolateSome(shuffle(primaries, pick, "primaries"), nodes, pick);
+  return SHAPES[shape](shuffle(nodes, pick, "order"), pick);
 }
 
-type OrderedShape = Exclude<PartitionShape, "leader" | "fixed-halves" | "primaries" | "datacenter">;
+type OrderedShape = Exclude<PartitionShape, "leader" | "datacenter">;
 
 /** The grudge of each shape for nodes in random order. */
 const SHAPES: Readonly<Record<OrderedShape, (order: readonly NodeName[], pick: LabelledDraw) => Grudge>> = {
@@ -169,12 +154,6 @@ function cutOneWay(order: readonly NodeName[], pick: LabelledDraw): Grudge {
 function isolateOne(groups: readonly (readonly NodeName[])[], pick: LabelledDraw): Grudge {
   const alone = pickOne(groups, pick("datacenter"));
   return completeGrudge([alone, groups.filter((group) => group !== alone).flat()]);
-}
-
-/** Isolates at least one of these nodes from all others. */
-function isolateSome(order: readonly NodeName[], nodes: readonly NodeName[], pick: LabelledDraw): Grudge {
-  const alone = order.slice(0, interpolateInteger(1, order.length, pick("size")));
-  return completeGrudge([...alone.map((node) => [node]), nodes.filter((node) => !alone.includes(node))]);
 }
 
 /** Cuts requests to these nodes (a third of the draws), their answers (a third), or both. */

@@ -42,8 +42,6 @@ export interface ScheduleOptions {
    * its links, and it is never paused or down for a whole partition, because a cut without traffic has no effect.
    */
   readonly hub?: NodeName;
-  /** The nodes that accept writes, if known in advance; for the shape `primaries`. */
-  readonly primaries?: readonly NodeName[];
   /** The nodes of each data centre, for the shape and the target `datacenter`. */
   readonly datacenters?: readonly (readonly NodeName[])[];
   /** Single clients that half of the faults of these kinds hit, and all of them if there is only one node. Default: none. */
@@ -83,11 +81,11 @@ export function findShapeProblems(options: ScheduleOptions): string[] {
 
 /** The shapes that this system supports. */
 export const listUsableShapes = (options: ScheduleOptions): readonly PartitionShape[] => {
-  const { partitions, hasLeader, primaries = [], target } = options;
+  const { partitions, hasLeader, target } = options;
   if (target === "leader") return ["leader"];
   return partitions.filter((shape) => {
     if (shape === "datacenter") return hasDatacenters(options);
-    return hasLeader || (shape !== "leader" && (shape !== "primaries" || primaries.length > 0));
+    return hasLeader || shape !== "leader";
   });
 };
 

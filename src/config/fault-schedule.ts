@@ -171,7 +171,6 @@ export function drawFaults(
     hasWrites: true,
     hub,
     ...(aimsAtClients(nemesis) && { clients: { names: AIMED_CLIENTS, kinds: supported.clientKinds ?? [] } }),
-    primaries: hub === undefined ? nodes : [hub],
     datacenters:
       datacenters && (between ?? Object.keys(datacenters.nodes)).map((name) => datacenters.nodes[name] ?? []),
     // Effects that the nodes and the network do not support are not drawn, unless they were chosen explicitly.

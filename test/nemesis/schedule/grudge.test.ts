@@ -89,10 +89,8 @@ test("every shape cuts links between the given nodes, and never a node from itse
       fc.integer(),
       (shape, more, at) => {
         const nodes = names(NODES_MIN[shape] + more);
-        const grudge = drawGrudge(shape, nodes, createDraw(at, 0, "test"), {
-          datacenters: [nodes.slice(0, 1), nodes.slice(1)],
-        });
-        if (shape === "leader" || shape === "primaries") {
+        const grudge = drawGrudge(shape, nodes, createDraw(at, 0, "test"), [nodes.slice(0, 1), nodes.slice(1)]);
+        if (shape === "leader") {
           expect(grudge).toBe("isolate-leader");
           return;
         }
@@ -183,7 +181,7 @@ test("one-way cuts one direction of one node, either incoming or outgoing", () =
   expect(Math.min(directions.incoming, directions.outgoing)).toBeGreaterThan(rounds(150));
 });
 
-test("a minority third is always less than a third, and fixed halves follow the order of the nodes", () => {
+test("a minority third is always less than a third", () => {
   expect([3, 4, 6, 7, 9, 10].map(minorityThirdOf)).toEqual([0, 1, 1, 2, 2, 3]);
   for (let n = 4; n <= 12; n++) {
     const third = drawResolved("minority-third", names(n), n);
@@ -192,26 +190,7 @@ test("a minority third is always less than a third, and fixed halves follow the 
     );
     expect(sizes[0]).toBe(Math.ceil(n / 3) - 1);
     expect(3 * sizes[0]!).toBeLessThan(n);
-    for (let at = 0; at < 5; at++)
-      expect(drawResolved("fixed-halves", names(n), at)).toEqual(
-        completeGrudge([names(n).slice(0, Math.floor(n / 2)), names(n).slice(Math.floor(n / 2))]),
-      );
   }
-});
-
-test("some or all primaries are isolated from every node, and the others keep hearing each other", () => {
-  const [nodes, primaries] = [names(5), ["n1", "n2", "n3"]];
-  const alone = new Set<string>();
-  for (let at = 0; at < 200; at++) {
-    const grudge = drawGrudge("primaries", nodes, createDraw(at, 0, "test"), { primaries }) as Grudge;
-    expect(isMutual(grudge)).toBe(true);
-    const cut = nodes.filter((node) => listHeardNodes(grudge, nodes, node).length === 1);
-    alone.add(cut.join());
-    for (const node of nodes)
-      if (!cut.includes(node)) expect(listHeardNodes(grudge, nodes, node)).toHaveLength(5 - cut.length);
-  }
-  expect([...alone].sort()).toEqual(["n1", "n1,n2", "n1,n2,n3", "n1,n3", "n2", "n2,n3", "n3"]);
-  expect(drawGrudge("primaries", nodes, createDraw(1, 0, "test"), { primaries: [] })).toBe("isolate-leader");
 });
 
 test("a cut of clients loses requests, answers or both, and does not affect links between nodes", () => {

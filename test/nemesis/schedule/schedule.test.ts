@@ -52,8 +52,7 @@ const optionsArbitrary: fc.Arbitrary<ScheduleOptions> = fc
     if (kinds.includes("delay") && nodes.length < 2) return false;
     if (!kinds.includes("partition")) return true;
     return (
-      partitions.every((s) => nodes.length >= NODES_MIN[s]) &&
-      (hasLeader || partitions.some((s) => s !== "leader" && s !== "primaries"))
+      partitions.every((s) => nodes.length >= NODES_MIN[s]) && (hasLeader || partitions.some((s) => s !== "leader"))
     );
   });
 
@@ -253,22 +252,6 @@ test("a run uses each shape once before any repeats", () => {
     .map(({ fault }) => (fault.f === "partition" ? fault.shape : ""))
     .slice(0, PARTITION_SHAPES.length);
   expect(new Set(shapes)).toEqual(new Set(PARTITION_SHAPES));
-});
-
-test("known primaries are cut off, even if the system has no leader", () => {
-  for (let s = 0; s < 50; s++)
-    for (const { fault } of drawFaults({
-      seed: s,
-      kinds: ["partition"],
-      partitions: ["primaries"],
-      primaries: ["n2", "n4"],
-      hasLeader: false,
-    })) {
-      const cut = fault.f === "partition" && fault.grudge !== "isolate-leader" ? fault.grudge : {};
-      const alone = nodes.filter((node) => cut[node]?.length === 4);
-      expect(alone.length).toBeGreaterThan(0);
-      for (const node of alone) expect(["n2", "n4"]).toContain(node);
-    }
 });
 
 test("a cut of clients affects only clients, even with a hub", () => {
