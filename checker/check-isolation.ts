@@ -48,8 +48,6 @@ export interface IsolationOptions {
   readonly consistency?: readonly string[];
   /** Steps that the search may take for each level. Default: a billion for a claim, up to a minute, and fewer for others. */
   readonly stepsMax?: number;
-  /** Leave levels undecided that say nothing about a claim. Default: false. */
-  readonly onlyClaims?: boolean;
 }
 
 const STEPS_MAX = 1e9;
@@ -152,7 +150,7 @@ const verdict = (
   observed: Observed,
   claimed: readonly Level[],
   empty: IsolationDetails,
-  { stepsMax: budget, onlyClaims = false }: IsolationOptions,
+  { stepsMax: budget }: IsolationOptions,
 ): Verdict<IsolationDetails> => {
   const { committed, findings, writers, missedOwnWrites } = observed;
   const levels = levelsShownBy(history);
@@ -167,7 +165,6 @@ const verdict = (
     passesMax: informationalStepsMax(history) / (PASS_STEPS * history.mopKind.length),
     stepsMax: (level) => {
       if (provesClaim(level)) return stepsMax;
-      if (onlyClaims && !claimed.some((claim) => implies(claim, level))) return null;
       return budget ?? informationalStepsMax(history);
     },
   });

@@ -78,8 +78,7 @@ export interface Questions {
   /** The weakest first. */
   readonly levels: readonly Level[];
   readonly known: ReadonlyMap<Level, Decision>;
-  /** null: the level is not searched, and stays unknown unless another one decides it. */
-  readonly stepsMax: (level: Level) => number | null;
+  readonly stepsMax: (level: Level) => number;
   /** Whether a level says something about a claim. The others share `passesMax` searches for an order of commits. */
   readonly isNeeded: (level: Level) => boolean;
   readonly passesMax: number;
@@ -107,21 +106,16 @@ export const decideAll = (
   const refuteWith = (txns: readonly number[]): void => {
     const part = restrict(committed, txns);
     for (const level of levels) {
-      if (isOpen(level) && decide(part, level, stepsMax(level) ?? 0).kind === "violated") settle(level, violated(txns));
+      if (isOpen(level) && decide(part, level, stepsMax(level)).kind === "violated") settle(level, violated(txns));
     }
   };
-  for (const level of levels) if (stepsMax(level) === null) found.set(level, { kind: "unknown" });
   for (const [level, decision] of known) settle(level, decision);
   let passes = 0;
   // Starts with the strongest level, because databases usually keep their promises.
-  for (
-    let next = levels.findLast((level) => stepsMax(level) !== null);
-    next !== undefined;
-    next = nextOf(levels.filter((level) => !found.has(level)))
-  ) {
+  for (let next = levels.at(-1); next !== undefined; next = nextOf(levels.filter((level) => !found.has(level)))) {
     if (found.has(next)) continue;
     const isSkipped = isCommitRule(next.rule) && !isNeeded(next) && ++passes > passesMax;
-    const decision: Decision = isSkipped ? { kind: "unknown" } : decide(committed, next, stepsMax(next)!);
+    const decision: Decision = isSkipped ? { kind: "unknown" } : decide(committed, next, stepsMax(next));
     settle(next, decision);
     if (decision.kind === "violated" && committed.txns > PART_MAX && decision.txns.length <= PART_MAX)
       refuteWith(decision.txns);

@@ -51,8 +51,6 @@ export function checkCommand(): Command {
     .option("--json", "print the verdict as JSON")
     .option("--html <file>", "also write the report as a page")
     .optionsGroup(MORE_OPTIONS)
-    .option("--order", "with --json: list a legal order of the operations of each linearizable key")
-    .option("--only-claims", "run only the checks that decide the verdict")
     .option("--budget <steps>", "maximum steps of the search; then the verdict is unknown")
     .option("--allow-vacuous", "accept histories without successful operations or effective faults")
     .option("--availability <share>", "required share of successful operations: total, or 0 to 1")

@@ -17,12 +17,10 @@ import { type CheckSubject, type SubjectFlags, parseCheckSubject } from "./check
 
 export interface CheckFlags extends SubjectFlags {
   readonly json?: boolean;
-  readonly order?: boolean;
   readonly html?: string;
   readonly verbose?: boolean;
   readonly allowVacuous?: boolean;
   readonly key?: string;
-  readonly onlyClaims?: boolean;
   readonly map?: readonly string[];
   readonly availability?: string;
 }
@@ -40,7 +38,7 @@ export interface CheckCommandOptions {
   readonly initial: Initial | null;
   readonly mapping: MappingOptions;
   readonly availability: number | undefined;
-  readonly search: Pick<LinearizableOptions, "stepsMax" | "model" | "order">;
+  readonly search: Pick<LinearizableOptions, "stepsMax" | "model">;
   /** The run, if `path` is a run directory; otherwise null. */
   readonly run: CheckedRun | null;
 }
@@ -54,7 +52,6 @@ export async function readCheckOptions(path: string, flags: CheckFlags, warn: Wa
   const run = isRunDirectory(path) ? await runFrom(path, problems, warn) : null;
   const stepsMax = stepsOf(flags.budget, problems);
   const model = await readModel(flags, problems);
-  if (flags.order === true && flags.json !== true) problems.push("--order: requires --json");
   const isKnown = run !== null || flags.workload !== undefined || flags.model !== undefined;
   const subject = isKnown ? parseCheckSubject(flags, run?.config ?? null, null, problems) : null;
   if (!isKnown && flags.expect !== undefined) readExpected(flags.expect, false, problems);
@@ -68,7 +65,6 @@ export async function readCheckOptions(path: string, flags: CheckFlags, warn: Wa
   const search = {
     ...(stepsMax === null ? {} : { stepsMax }),
     ...(model === null ? {} : { model }),
-    order: flags.order,
   };
   return { subject, mapping, availability, initial, keys: flags.key?.split(",") ?? null, search, run };
 }

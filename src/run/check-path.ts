@@ -101,13 +101,8 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
   const selection = { keys: keys ?? undefined, initial: options.initial ?? undefined };
   if (keys !== null) onlyKeys(read.history, keys);
   const claims = expected ?? (run?.config.workload.check === null ? undefined : run?.config.claims);
-  // A linearizable history also satisfies the weaker models.
-  const decides =
-    flags.onlyClaims !== true || (claims?.some((claim) => ["linearizable", "consistency"].includes(claim)) ?? true);
   const decided: { readonly [checker: string]: Verdict<unknown> } =
-    workload === null && decides
-      ? { linearizable: checkLinearizable(selectOperations(read.history, selection), search) }
-      : {};
+    workload === null ? { linearizable: checkLinearizable(selectOperations(read.history, selection), search) } : {};
   const ofRun: CheckOptions =
     run === null
       ? {}
@@ -135,8 +130,7 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
     ...(flags.allowVacuous === true ? { allowVacuous: true } : {}),
     ...(options.availability === undefined ? {} : { availability: options.availability }),
     // The other checkers assume registers.
-    informational:
-      (flags.onlyClaims === true && limits.length === 0) || typeof search.model === "object" ? [] : undefined,
+    informational: typeof search.model === "object" ? [] : undefined,
     // The summary shows them only for a run.
     statistics: run !== null || flags.verbose === true || flags.json === true,
   });
@@ -173,5 +167,5 @@ function subjectIn(read: ReadHistory, { run, search }: CheckCommandOptions, flag
   if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
   const { workload } = subject;
   if (workload === null || !("consistency" in workload)) return subject;
-  return { ...subject, workload: { ...workload, stepsMax: search.stepsMax, onlyClaims: flags.onlyClaims } };
+  return { ...subject, workload: { ...workload, stepsMax: search.stepsMax } };
 }

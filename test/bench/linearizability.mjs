@@ -87,7 +87,7 @@ function compareWithPorcupine(dir) {
     const path = join(dir, "history.jsonl");
     const args = Object.entries(generator).flatMap(([name, value]) => [`--${name}`, `${value}`]);
     spawnSync(process.execPath, [join(corpus, "generate.mjs"), path, ...args]);
-    const result = median(() => program(dir, [commandLine, "check", path, "--only-claims"]));
+    const result = median(() => program(dir, [commandLine, "check", path]));
     slower += porcupine.verdict === verdict && result.fileMs > porcupine.parse_plus_check_wall_ms ? 1 : 0;
     const between = `${result.fileMs.toFixed(0)} ms`;
     const same = result.valid === (verdict === "ok" ? "valid" : "invalid") ? "" : `  DIFFERS from ${verdict}`;

@@ -19,9 +19,7 @@ else main([mode, ...rest].filter((size) => size !== undefined).map(Number));
 
 function main(sizes) {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-bench-"));
-  console.log(
-    "operations       bytes   JSON.parse by line         reading  operations/s   verdict only     all checks   peak memory",
-  );
+  console.log("operations       bytes   JSON.parse by line         reading  operations/s     all checks   peak memory");
   try {
     for (const size of sizes.length === 0 ? [1e4, 1e5, 1e6] : sizes) {
       const file = join(dir, `${size}.jsonl`);
@@ -30,9 +28,9 @@ function main(sizes) {
       const rounds = size > 1e6 ? 1 : 5;
       const speed = ({ cpuMs }) => `${cpuMs.toFixed(0)} ms, ${(bytes / 1e3 / cpuMs).toFixed(0)} MB/s`.padStart(19);
       const [parsed, read] = ["parse", "read"].map((each) => best(rounds, [each, file]));
-      const [alone, all] = [["--only-claims"], []].map((flags) => best(rounds, ["check", file, ...flags]));
+      const all = best(rounds, ["check", file]);
       console.log(
-        `${`${size}`.padStart(10)} ${`${(bytes / 1e6).toFixed(1)} MB`.padStart(11)} ${speed(parsed)} ${speed(read)} ${((size / read.cpuMs) * 1000).toFixed(0).padStart(13)} ${seconds(alone)} ${seconds(all)} ${`${all.rssMb.toFixed(0)} MB`.padStart(12)}`,
+        `${`${size}`.padStart(10)} ${`${(bytes / 1e6).toFixed(1)} MB`.padStart(11)} ${speed(parsed)} ${speed(read)} ${((size / read.cpuMs) * 1000).toFixed(0).padStart(13)} ${seconds(all)} ${`${all.rssMb.toFixed(0)} MB`.padStart(12)}`,
       );
       rmSync(file);
     }

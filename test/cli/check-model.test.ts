@@ -1,4 +1,4 @@
-/** `kvtest check --model FILE` and `--order`. */
+/** `kvtest check --model FILE`. */
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,10 +23,10 @@ function check(source: string, ids: readonly number[], ...flags: readonly string
   return kvtest(["check", "history.jsonl", "--model", "./model.ts", ...flags], dir);
 }
 
-test("a model from a file decides, and --order lists the order that was found", async () => {
-  const { exitCode, stdout } = await check(UNIQUE, [1, 2], "--json", "--order");
+test("a model from a file decides", async () => {
+  const { exitCode, stdout } = await check(UNIQUE, [1, 2], "--json");
   expect(exitCode).toBe(0);
-  expect(JSON.parse(stdout).verdicts[0].details.orders).toEqual([{ key: null, order: [0, 2] }]);
+  expect(JSON.parse(stdout).verdicts[0]).toMatchObject({ checker: "linearizable", status: "valid" });
 });
 
 test("a violation is explained with the state of the model", async () => {

@@ -264,17 +264,6 @@ test("all invalid options are reported together", async () => {
   ]);
 });
 
-async function checkOnlyClaims(...flags: string[]) {
-  const { exitCode, stdout } = await kvtestHere(["check", copyHistory(), "--json", "--only-claims", ...flags]);
-  return [exitCode, (JSON.parse(stdout) as RunVerdict).verdicts.map(({ checker }) => checker)];
-}
-
-test("--only-claims runs only the checkers of the claims, with the same result", async () => {
-  expect(await checkOnlyClaims("--expect", "fresh,converges")).toEqual([1, ["fresh", "converges", "not-vacuous"]]);
-  expect(await checkOnlyClaims("--expect", "monotonic-reads")).toEqual([0, ["consistency", "not-vacuous"]]);
-  expect(await checkOnlyClaims("--expect", "linearizable", "--allow-vacuous")).toEqual([1, ["linearizable"]]);
-});
-
 test("a file, which is read in columns, and standard input, which is not, have the same verdict", async () => {
   const path = join(stale, "history.jsonl");
   const history = readFileSync(path, "utf8");
@@ -285,7 +274,7 @@ test("a file, which is read in columns, and standard input, which is not, have t
     [path, history, 1],
     [prefix, begin, 0],
   ] as const) {
-    const flags = ["--only-claims", "--json"];
+    const flags = ["--json"];
     const answers = await Promise.all([
       kvtestHere(["check", file, ...flags]),
       kvtest(["check", "-", ...flags], repoRoot, text),

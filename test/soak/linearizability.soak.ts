@@ -1,5 +1,5 @@
 /**
- * Checks the histories of the shared generator with `kvtest check FILE --only-claims`. Each must have the recorded verdict
+ * Checks the histories of the shared generator with `kvtest check FILE`. Each must have the recorded verdict
  * and use less than 2 GB of memory. Takes some minutes.
  */
 
@@ -37,7 +37,7 @@ test.skipIf(!present)("generated histories of every size have the recorded verdi
         encoding: "utf8",
       });
       expect(generated.status, generated.stderr).toBe(0);
-      const checked = spawnSync(process.execPath, [bench, "check", path, "--only-claims"], { encoding: "utf8" });
+      const checked = spawnSync(process.execPath, [bench, "check", path], { encoding: "utf8" });
       const found = JSON.parse(checked.stdout) as { status: number; cpuMs: number; rssMb: number };
       const valid = ["valid", "invalid", "unknown"][found.status] ?? checked.stderr;
       if (valid !== (verdict === "ok" ? "valid" : "invalid")) wrong.push(`${file}: ${valid}`);

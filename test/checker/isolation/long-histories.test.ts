@@ -74,15 +74,6 @@ test.each([3, 20, 100])("seeing only a part of a transaction with %i writes is f
   expect(violated(`r ${size - 1}, r 1 1`)).toEqual(["read-atomic"]);
 });
 
-test("with onlyClaims, claims get the same verdicts and stronger rules stay undecided", () => {
-  const read = recordSnapshots(3, 60);
-  for (const { name } of levels) {
-    const consistency = [name];
-    expect(check(read, { consistency, onlyClaims: true }).status, name).toBe(check(read, { consistency }).status);
-  }
-  expect(check(read, { consistency: ["read-atomic"], onlyClaims: true }).details.undecided).toContain("serializable");
-});
-
 test("every anomaly of a store with snapshot isolation is named as write skew", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { anomalyTypes } = check(recordSnapshots(seed, 40)).details;

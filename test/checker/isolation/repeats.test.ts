@@ -204,5 +204,5 @@ test.each([
   [700, "invalid"],
 ])("a long history with few values is decided: stale read at %i", (staleAt, status) => {
   const history = fromEvents(recordLong(1000, staleAt), workload);
-  expect(check(history, { onlyClaims: true }).status).toBe(status);
+  expect(check(history).status).toBe(status);
 });
