@@ -6,7 +6,7 @@ import { MODEL_NAMES } from "../../checker/model/models.js";
 import { checkPath, type CheckResult } from "../run/check-path.js";
 import { inputInWords } from "../run/check-input.js";
 import { type CheckFlags, MAP_OPTION } from "../run/check-options.js";
-import { CHECKABLE_NAMES } from "../run/check-subject.js";
+import { CHECK_SETTINGS, CHECKABLE_NAMES } from "../run/check-subject.js";
 import { addFindings } from "../report/finding.js";
 import type { Diagnosis } from "../report/violations.js";
 import { describeFailure, exitCodeOf, warn } from "./exit.js";
@@ -54,9 +54,11 @@ export function checkCommand(): Command {
     .option("--budget <steps>", "maximum steps of the search; then the verdict is unknown")
     .option("--allow-vacuous", "accept histories without successful operations or effective faults")
     .option("--availability <share>", "required share of successful operations: total, or 0 to 1")
-    .option("--delivery <name>", "total-queue: at-least-once (default), exactly-once or at-most-once")
-    .option("--total <sum>", "bank: sum of all balances (default: that of the first read)")
-    .option("--negative-balances", "bank: accounts may be overdrawn")
+    .option(
+      "--set <name=value>",
+      `as in kvtest run: ${Object.keys(CHECK_SETTINGS).join(", ")}`,
+      (text: string, before?: readonly string[]) => [...(before ?? []), ...text.split(",")],
+    )
     .optionsGroup("");
   return filterHelp(
     command,

@@ -156,7 +156,7 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
 
 /** Describes the accounts according to their first read. */
 const describeBank = ({ accounts, total, negative }: BankOptions): string =>
-  `${accounts.length} accounts with ${total} in total, which may ${negative ? "" : "not "}be overdrawn${negative ? "" : " (override with --negative-balances)"}`;
+  `${accounts.length} accounts with ${total} in total, which may ${negative ? "" : "not "}be overdrawn${negative ? "" : " (override with --set workload.negative-balances=on)"}`;
 
 /** Determines the workload and the model from the flags, the run, or the file. */
 function subjectIn(read: ReadHistory, { run, search }: CheckCommandOptions, flags: CheckFlags): CheckSubject {

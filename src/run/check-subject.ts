@@ -22,10 +22,9 @@ export interface SubjectFlags {
   readonly expect?: string;
   readonly model?: string;
   readonly budget?: string;
-  readonly negativeBalances?: boolean;
   readonly initial?: string;
-  readonly total?: string;
-  readonly delivery?: string;
+  /** Such as "workload.total=100". */
+  readonly set?: readonly string[];
 }
 
 export interface CheckSubject {
@@ -42,6 +41,43 @@ export interface CheckSubject {
 }
 
 type Name = CheckableWorkload["name"];
+
+interface CheckSetting {
+  readonly workload: Name;
+  readonly expected: string;
+  /** Returns the options of the checker, or null if the text is invalid. */
+  readonly parse: (text: string) => object | null;
+}
+
+/** The settings of workloads that a history does not show. */
+export const CHECK_SETTINGS: { readonly [name: string]: CheckSetting } = {
+  "workload.total": {
+    workload: "bank",
+    expected: "a number",
+    parse: (text) => (/^-?\d+(?:\.\d+)?$/.test(text) ? { total: Number(text) } : null),
+  },
+  "workload.negative-balances": {
+    workload: "bank",
+    expected: "on or off",
+    parse: (text) => (/^(?:on|off|true|false)$/.test(text) ? { negative: text === "on" || text === "true" } : null),
+  },
+  "workload.delivery": {
+    workload: "total-queue",
+    expected: `one of ${DELIVERIES.join(", ")}`,
+    parse: (text) => (DELIVERIES.some((delivery) => delivery === text) ? { delivery: text } : null),
+  },
+};
+
+function readSetting(text: string, workload: Name, problems: string[]): object | null {
+  const [name = "", value = ""] = text.split("=");
+  const setting = Object.hasOwn(CHECK_SETTINGS, name) ? CHECK_SETTINGS[name] : undefined;
+  const options = setting?.parse(value) ?? null;
+  if (setting === undefined)
+    problems.push(invalidValue("--set", text, `expected one of ${Object.keys(CHECK_SETTINGS).join(", ")}`));
+  else if (setting.workload !== workload) problems.push(`--set ${name}: has no effect with --workload ${workload}`);
+  else if (options === null) problems.push(invalidValue(`--set ${name}`, value, `expected ${setting.expected}`));
+  return options;
+}
 
 /**
  * `config`: of the checked run; null for a file. `detected`: the workload according to the operations, used if no flag
@@ -71,26 +107,13 @@ export function parseCheckSubject(
   for (const [flag, meaningful] of [
     ["model", ofRegisters],
     ["budget", searched],
-    ["negativeBalances", name === "bank"],
     ["initial", ofRegisters || name === "rw-register"],
-    ["total", name === "bank"],
-    ["delivery", name === "total-queue"],
   ] as const) {
-    const written = flag === "negativeBalances" ? "negative-balances" : flag;
-    if (flags[flag] !== undefined && !meaningful) problems.push(`--${written}: has no effect with --workload ${name}`);
+    if (flags[flag] !== undefined && !meaningful) problems.push(`--${flag}: has no effect with --workload ${name}`);
   }
-  const delivery = DELIVERIES.find((one) => one === flags.delivery);
-  if (flags.delivery !== undefined && delivery === undefined)
-    problems.push(invalidValue("--delivery", flags.delivery, `expected one of ${DELIVERIES.join(", ")}`));
-  if (flags.total !== undefined && !/^-?\d+(?:\.\d+)?$/.test(flags.total))
-    problems.push(invalidValue("--total", flags.total, "expected a number"));
+  const settings = (flags.set ?? []).map((text) => readSetting(text, name, problems));
   const chosen = problems.length > before ? null : workloadOf(name, own, models);
-  const workload = chosen && {
-    ...chosen,
-    ...(delivery && { delivery }),
-    ...(flags.total !== undefined && { total: Number(flags.total) }),
-    ...(flags.negativeBalances === true && { negative: true }),
-  };
+  const workload = chosen && settings.reduce<CheckableWorkload>((all, one) => ({ ...all, ...one }), chosen);
   return {
     workload,
     consistency: ofRegisters ? models : null,

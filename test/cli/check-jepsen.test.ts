@@ -139,8 +139,8 @@ test("a file takes the options of its workload, and a function that converts it"
     join(store, "latest", name),
   );
   expect(await check(queue!)).toMatch(/^VALID/);
-  expect(await check(queue!, "--delivery", "exactly-once")).toMatch(/^INVALID/);
+  expect(await check(queue!, "--set", "workload.delivery=exactly-once")).toMatch(/^INVALID/);
   expect(await check(bank!)).toMatch(/^VALID/);
-  expect(await check(bank!, "--total", "10")).toMatch(/^INVALID/);
+  expect(await check(bank!, "--set", "workload.total=10")).toMatch(/^INVALID/);
   expect(await check(own!, "--map", map!)).toMatch(/^INVALID/);
 });

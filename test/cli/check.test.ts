@@ -222,9 +222,9 @@ test("the workload is detected from the operations, and printed with other assum
 });
 
 test("flags for transactions are rejected for a history without transactions", async () => {
-  const { exitCode, stderr } = await kvtestHere(["check", stale, "--negative-balances"]);
+  const { exitCode, stderr } = await kvtestHere(["check", stale, "--set", "workload.negative-balances=on"]);
   expect([exitCode, stderr.includes("    at ")]).toEqual([254, false]);
-  expect(stderr).toContain("--negative-balances: has no effect");
+  expect(stderr).toContain("--set workload.negative-balances: has no effect");
 });
 
 test("with --workload unique-register, a value written twice is reported with its line", async () => {
