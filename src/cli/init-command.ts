@@ -19,8 +19,7 @@ import { readCommands } from "../setup/init/commands.js";
 import { EXAMPLES } from "../setup/init/curl.js";
 import { adoptPorts, type Answers, draftDefinition, EXPECTATIONS, usesPeers } from "../setup/init/draft.js";
 import { formatBuiltInSuite, formatOwnSuite, formatWorkflow, listOwnSteps, listSteps } from "../setup/init/files.js";
-import { fetchRequests, learnReplies } from "../setup/init/learn.js";
-import { OPENAPI_PATHS } from "../setup/init/openapi.js";
+import { learnReplies } from "../setup/init/learn.js";
 import { SUITE, WORKFLOW, writeProject } from "../setup/init/write-project.js";
 import { UsageError } from "./exit.js";
 import { allowOnly, hideUnlessAll } from "./given-options.js";
@@ -35,13 +34,12 @@ interface InitFlags extends Answers {
   readonly db?: string;
   readonly delete?: string;
   readonly cas?: string;
-  readonly openapi?: string;
   readonly clientNodes?: string;
   readonly writeNodes?: string;
   readonly workflow: boolean;
 }
 
-const RARE_OPTIONS = "programs first router afterStart readyWithin delete cas openapi writeNodes workflow".split(" ");
+const RARE_OPTIONS = "programs first router afterStart readyWithin delete cas writeNodes workflow".split(" ");
 
 export function initCommand(): Command {
   const command = new Command()
@@ -64,10 +62,6 @@ export function initCommand(): Command {
     .option("--read <command>", "one that reads it")
     .option("--delete <command>", "one that deletes it, if the store can")
     .option("--cas <command>", "one that replaces its value only if that is the expected one")
-    .option(
-      "--openapi <path>",
-      `without --write: the OpenAPI document of the nodes (default: ${OPENAPI_PATHS[0]} and others)`,
-    )
     .option("--expect <model>", "what the store promises (default: linearizable)")
     .option("--client-nodes <nodes>", "if only some serve clients: leader, or n1,n2")
     .option("--write-nodes <nodes>", "if only some take writes: leader, or n1,n2")
@@ -137,24 +131,16 @@ async function describeOwnStore(dir: string, given: InitFlags) {
         : [],
     ),
     ...(flags.programs === undefined || flags.compose !== undefined ? [] : ["--programs requires a Compose file"]),
-    ...((flags.write === undefined) === (flags.read === undefined) ? [] : ["--write and --read require each other"]),
-    ...(flags.write === undefined && (flags.delete ?? flags.cas) !== undefined
-      ? ["--delete and --cas require --write and --read"]
-      : []),
-    ...(flags.write === undefined || flags.openapi === undefined ? [] : ["--openapi has no effect with --write"]),
-    ...(flags.openapi?.startsWith("/") === false
-      ? [invalidValue("--openapi", flags.openapi, "expected a path such as /openapi.json")]
-      : []),
+    ...(["write", "read"] as const).flatMap((name) =>
+      flags[name] === undefined ? `--${name} is missing (expected a command such as: ${EXAMPLES[name]})` : [],
+    ),
   ];
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
-  const pasted =
-    flags.write === undefined
-      ? null
-      : readCommands({ write: flags.write, read: flags.read ?? "", delete: flags.delete, cas: flags.cas });
-  let draft = draftDefinition(basename(resolve(dir)), dir, flags, pasted?.port ?? null);
+  const pasted = readCommands({ write: flags.write!, read: flags.read!, delete: flags.delete, cas: flags.cas });
+  let draft = draftDefinition(basename(resolve(dir)), dir, flags, pasted.port);
   const countNodes = () => ((draft.compose ?? draft.nodes) === undefined ? Number(flags.nodes ?? 3) : null);
   let adoptions = 0;
-  let tried: TemplateFields = pasted?.templates ?? { http: { read: { path: "/{key}" }, write: { path: "/{key}" } } };
+  let tried: TemplateFields = pasted.templates;
   const intended = Object.fromEntries(
     (["clientNodes", "writeNodes"] as const).flatMap((field) => {
       const value = flags[field];
@@ -167,14 +153,6 @@ async function describeOwnStore(dir: string, given: InitFlags) {
     return startTrial(
       withOptions(source.value, { nodes: draft.nodes === undefined ? flags.nodes : undefined }),
       async (trial, { definition, cwd }) => {
-        const paths = flags.openapi === undefined ? OPENAPI_PATHS : [flags.openapi];
-        const http = pasted === null ? await fetchRequests(trial, paths) : undefined;
-        if (http === null)
-          throw new UsageError(
-            `found no read and write in an OpenAPI document at ${paths.join(", ")}; paste two requests:`,
-            [`--write "${EXAMPLES.write.replaceAll('"', '\\"')}" --read "${EXAMPLES.read}"`],
-          );
-        if (http !== undefined) tried = { http };
         process.stderr.write(`trying ${describeRequests(tried)}\n`);
         // If it fails, the user goes on from what has been learned.
         const preflight: typeof trial.preflight = (corrected) => {
@@ -187,9 +165,7 @@ async function describeOwnStore(dir: string, given: InitFlags) {
     ).catch((error: unknown) => {
       const { cause } = error instanceof UsageError ? error : {};
       const adopted =
-        cause instanceof SlowStart && ++adoptions <= ADOPTIONS_MAX
-          ? adoptPorts(draft, cause.ports, pasted?.port ?? null)
-          : null;
+        cause instanceof SlowStart && ++adoptions <= ADOPTIONS_MAX ? adoptPorts(draft, cause.ports, pasted.port) : null;
       if (adopted === null) throw error;
       for (const [name, { port }] of Object.entries(adopted.nodes ?? {}))
         if (port !== draft.nodes?.[name]?.port)
@@ -256,12 +232,11 @@ async function askForMissing(flags: InitFlags): Promise<Answers> {
         }),
       );
   }
-  if (flags.write === undefined && flags.openapi === undefined) {
-    const message =
-      "Paste a command that writes a key (curl, grpcurl, redis-cli, nc, ...), on one line. Enter: use the store's OpenAPI document";
-    await keep("write", text({ message, placeholder: EXAMPLES.write }));
+  if (flags.write === undefined) {
+    const message = "Paste a command that writes a key (curl, grpcurl, redis-cli, nc, ...), on one line";
+    await keep("write", text({ message, placeholder: EXAMPLES.write, validate }));
   }
-  if (flags.read === undefined && (flags.write ?? answers["write"]) !== undefined)
+  if (flags.read === undefined)
     await keep("read", text({ message: "And one that reads it", placeholder: EXAMPLES.read, validate }));
   if (flags.expect === undefined) {
     const options = Object.entries(EXPECTATIONS).map(([value, hint]) => ({ value, hint }));

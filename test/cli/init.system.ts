@@ -49,11 +49,13 @@ function copyStore(dir = freshDir(), file = "elected-store.mjs"): string {
 
 const FIRST = "node store.mjs {host} {port} {ports.peers}";
 
-test("from OpenAPI, a correct store with a second port, a join flag and failing followers passes", async () => {
+test("a correct store with a second port, a join flag and failing followers passes", async () => {
   const top = freshDir();
   const dir = copyStore(join(top, "notes"));
   const start = ["--first", FIRST, "--start", `${FIRST} {n1.host}:{n1.ports.peers}`, "--nodes", "2"];
-  const init = await kvtest(["init", "notes", ...start, "--no-workflow"], top);
+  const write = `curl localhost/set -d '{"key":"a","value":"b"}'`;
+  const requests = ["--write", write, "--read", "curl localhost/get?key=a"];
+  const init = await kvtest(["init", "notes", ...start, ...requests, "--no-workflow"], top);
   expect([init.exitCode, init.stdout], init.stderr).toEqual([0, expect.stringContaining("cd notes\n")]);
   expect(readdirSync(dir)).toEqual([".gitignore", "kvtest.config.yaml", "store.mjs"]);
   expect(readDefinition(dir)).toMatchObject({

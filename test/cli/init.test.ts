@@ -3,12 +3,14 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
+const REQUESTS = ["--write", "curl localhost/kv/a -d 1", "--read", "curl localhost/kv/a"];
+
 test.each([
   [[], "found no Compose file"],
-  [["--start", "x", "--write", "curl localhost"], "--write and --read require each other"],
+  [["--start", "x", "--write", "curl localhost"], "--read is missing"],
   [["--start", "x", "--compose", "c.yaml"], "--start cannot be combined with c.yaml"],
-  [["--start", "x", "--expect", "strong!"], 'invalid value for --expect: "strong!"'],
-  [["--start", "x {prot}"], "unknown placeholder {prot}"],
+  [["--start", "x", "--expect", "strong!", ...REQUESTS], 'invalid value for --expect: "strong!"'],
+  [["--start", "x {prot}", ...REQUESTS], "unknown placeholder {prot}"],
   [["--db", "redis", "--start", "x"], "--start has no effect with --db"],
 ])("kvtest init %j is refused before anything starts", async (args, says) => {
   const { exitCode, stderr } = await kvtestHere(["init", ...args], freshDir());

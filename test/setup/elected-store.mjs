@@ -7,16 +7,8 @@ const [host, port, secondPort, leader] = process.argv.slice(2);
 if (leader !== undefined) await fetch(`http://${leader}`);
 createServer((_, response) => response.end()).listen(secondPort, host);
 
-const entry = { $ref: "#/components/schemas/Entry" };
-const post = { requestBody: { content: { "application/json": { schema: entry } } } };
-const OPENAPI = {
-  paths: { "/sync": { post }, "/set": { post }, "/get": { get: { parameters: [{ name: "key", in: "query" }] } } },
-  components: { schemas: { Entry: { properties: { key: { type: "string" }, value: { type: "string" } } } } },
-};
-
 const data = new Map();
 function answer({ pathname, searchParams }, body) {
-  if (pathname === "/openapi.json") return [200, OPENAPI];
   if (pathname !== "/get" && pathname !== "/set") return [404, {}];
   if (leader !== undefined) return [500, { error: "not the leader" }];
   const { key = searchParams.get("key"), value } = JSON.parse(body || "{}");

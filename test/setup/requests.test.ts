@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import { readCommands } from "../../src/setup/init/commands.js";
 import { readCurlLines } from "../../src/setup/init/curl.js";
-import { readOpenApi } from "../../src/setup/init/openapi.js";
 
 const BY_PATH = { path: "/kv/{key}" };
 
@@ -62,24 +61,6 @@ test.each([
   [`curl localhost/kv/foo -d '{"a":1,"b":2}'`, "cannot tell which part is the value: write {value} there"],
 ])("%s is refused", (line, says) => {
   expect(() => readCurlLines(line, "curl localhost/kv/foo")).toThrow(says);
-});
-
-test("OpenAPI: the write may be on one node only, and requests between nodes are not chosen", () => {
-  const parameters = [{ name: "item", in: "path", required: true }];
-  const requestBody = { content: { "application/json": { schema: { properties: { value: { type: "integer" } } } } } };
-  const follower = {
-    paths: {
-      "/reset": { post: {} },
-      "/sync/{item}": { put: { parameters, requestBody } },
-      "/items/{item}": { get: { parameters } },
-    },
-  };
-  const leader = { paths: { "/items/{item}": { parameters, put: { requestBody } } } };
-  expect(readOpenApi([follower, null])).toBeNull();
-  expect(readOpenApi([follower, leader])).toEqual({
-    read: { path: "/items/{key}" },
-    write: { path: "/items/{key}", body: '{"value":{value}}' },
-  });
 });
 
 test.each<[string, object]>([

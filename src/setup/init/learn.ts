@@ -4,31 +4,15 @@ import { isObject, type Json, sameJson } from "../../../checker/base/json.js";
 import { describeSuccess } from "../../database/preflight/corrections.js";
 import { DefinitionError, type PreflightResult } from "../../database/preflight/preflight.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
-import { requestJson } from "../../database/templates/template-client.js";
-import type { HttpTemplate } from "../../database/templates/http.js";
 import type { TemplateFields } from "../../database/templates/protocols.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { Trial } from "../doctor/try-database.js";
 import { askNodes, chooseNodes, describeAnswers } from "./ask-nodes.js";
-import { readOpenApi } from "./openapi.js";
 
 /** The fields of a definition that depend on replies. */
 export type Learned = Pick<DatabaseDefinition, "clientNodes" | "writeNodes"> & TemplateFields;
 
 const CORRECTIONS_MAX = 16;
-const OPENAPI_TIMEOUT_MS = 10_000;
-
-/** Null: no node has a document with a read and a write at one of the paths. */
-export async function fetchRequests({ cluster }: Trial, paths: readonly string[]): Promise<HttpTemplate | null> {
-  const fetches = cluster.nodes.flatMap(({ name }) =>
-    paths.map((path) =>
-      requestJson({ path }, cluster.endpointOf(name), { signal: AbortSignal.timeout(OPENAPI_TIMEOUT_MS) }).catch(
-        () => null,
-      ),
-    ),
-  );
-  return readOpenApi(await Promise.all(fetches));
-}
 
 /**
  * Applies the corrections of the preflight until it passes. The result is that of the last one. `facts`: what each node
