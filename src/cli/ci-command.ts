@@ -6,12 +6,9 @@ import { Command } from "commander";
 import { errorMessage, formatCount, invalidValue } from "../../checker/base/text.js";
 import { SUITE_FILES } from "../config/read-file.js";
 import { requirePlan } from "../config/plan.js";
-import { readRecordedTest, findMismatch, repeatTest } from "../config/recorded.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { loadSuite, formatSuiteCommand, type SuiteTest, type Suite } from "../config/suite.js";
-import { quoteArgument } from "../core/quote-argument.js";
 import { integer, parseValue } from "../option.js";
-import { isDirectory } from "../run/archive.js";
 import { writeFileAtomically } from "../run/create-run.js";
 import { formatAnnotations, formatSummary } from "../batch/ci/github.js";
 import { formatJunit } from "../batch/ci/junit.js";
@@ -28,7 +25,6 @@ import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
 interface Flags {
   readonly out: string;
   readonly only?: string;
-  readonly like?: string;
   readonly runs: string;
   readonly retries?: string;
   readonly shard?: string;
@@ -45,7 +41,6 @@ export function ciCommand(): Command {
   return new Command()
     .argument("[suite]", `suite file, or a directory with ${SUITE_FILES[0]} or ${SUITE_FILES[4]} (default: .)`)
     .option("--only <text>", "run only the test or trial with this name, or all whose names contain this text")
-    .option("--like <run>", "repeat this run of the selected test: same nodes, clients, faults and seed")
     .option("--runs <n>", "run every test n times", "1")
     .option("--retries <n>", "repeat a test after an unknown verdict or a missed limit (default: as in the suite)")
     .option("--shard <i/n>", "run part i of n, such as 1/3, to spread a suite over machines")
@@ -71,8 +66,6 @@ Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
     )
     .action(async (file: string | undefined, flags: Flags, command: Command) => {
       allowOnly(command, "list", ["only", "shard"]);
-      if (flags.like !== undefined && flags.seed !== undefined)
-        throw new UsageError("invalid options:", ["--seed has no effect with --like"]);
       const results: TestResult[] = [];
       try {
         process.exitCode = await gate(file, flags, results);
@@ -106,7 +99,6 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
       process.stdout.write(`${[test.name, ...listTrials(test).map((name) => `  ${name}`)].join("\n")}\n`);
     return EXIT.valid;
   }
-  const ready = flags.like === undefined ? tests : [likeRun(tests, flags.like)];
   const quiet = flags.quiet === true || flags.json === true;
   const shutdown = handleShutdown((name) => {
     if (!quiet) process.stderr.write(`\n${name}: stopping the current run (repeat to exit immediately)\n`);
@@ -115,11 +107,11 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
   const status = new ProgressLine(process.stderr, quiet, flags.verbose);
   try {
     await requireResourcesOfAll(
-      ready.map(({ test }) => test.planned),
+      tests.map(({ test }) => test.planned),
       (text) => status.note(text),
     );
     const results = await runSuite({
-      tests: ready.flatMap((test) => Array.from({ length: repeat }, (_, time) => withSeedOf(test, time))),
+      tests: tests.flatMap((test) => Array.from({ length: repeat }, (_, time) => withSeedOf(test, time))),
       bail,
       file,
       out: flags.out,
@@ -137,10 +129,7 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
           if (flags.json !== true) process.stdout.write(`${resultInWords(result, style)}\n`);
         },
       },
-      command: (test, testSeed) =>
-        flags.like === undefined
-          ? `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed} --retries 0`
-          : `${formatSuiteCommand({ file, test: test.name })} --like ${quoteArgument(flags.like)}`,
+      command: (test, testSeed) => `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed} --retries 0`,
     });
     status.close();
     const skipped = inShard.length - new Set(results.map(({ index }) => index)).size;
@@ -221,31 +210,6 @@ function parseSelection({ runs: repeat, shard = "1/1", bail }: Flags) {
   };
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   return selection;
-}
-
-/**
- * Replaces a test by the configuration of an earlier run, which may have been shrunk. Claims and limits remain those of
- * the suite.
- */
-function likeRun(tests: readonly Indexed[], dir: string): Indexed {
-  const [only, ...others] = tests;
-  const refuse = (problem: string): never => {
-    throw new UsageError("cannot run this suite:", [`--like ${dir}: ${problem}`]);
-  };
-  if (only === undefined || others.length > 0) return refuse(`there are ${tests.length} tests; select one with --only`);
-  if (!isDirectory(dir)) return refuse("is not the folder of a run");
-  const recorded = readRecordedTest(dir);
-  if (!recorded.ok) throw new UsageError("cannot run this suite:", recorded.problems);
-  const { test: was, schedule } = recorded.value;
-  const { test, loaded } = only.test.planned;
-  const mismatch = findMismatch(was, loaded);
-  if (mismatch !== null) return refuse(`${only.test.name} ${mismatch}`);
-  const planned = repeatTest(loaded, {
-    test: { ...was, claims: test.claims, unpromised: test.unpromised, limits: test.limits },
-    schedule,
-  });
-  if (!planned.ok) throw new UsageError("cannot run this suite:", planned.problems);
-  return { ...only, test: { ...only.test, planned: planned.value, isSeeded: true }, isRecorded: true };
 }
 
 function seedOf(text: string | undefined): number {

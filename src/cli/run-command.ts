@@ -5,13 +5,12 @@ import { Command, Option } from "commander";
 import { NodeStartError } from "../cluster/node.js";
 import { requireDatabase } from "../config/load.js";
 import { DB_OPTION, TEST_OPTIONS, type GivenOptions } from "../config/options.js";
-import { type PlannedTest, hasOwnCode, requirePlan, withOptions } from "../config/plan.js";
+import { type PlannedTest, requirePlan, withOptions } from "../config/plan.js";
 import { readRecordedTest, loadRecordedTest } from "../config/recorded.js";
 import { formatLikeCommand, runTest } from "../config/run-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN } from "../core/secrets.js";
 import { type TestSpec, isRegister } from "../core/test-spec.js";
-import { REFERENCE } from "../reference/reference.js";
 import { describeSubject, formatSubject } from "../report/describe.js";
 import { RUN_FILES } from "../run/archive.js";
 import type { MessageRetention } from "../run/judge-run.js";
@@ -102,16 +101,12 @@ async function planRepetition(dir: string, db: string | undefined, options: Give
   const refuse = (problems: readonly string[]) => new UsageError("cannot repeat this run:", problems);
   const recorded = readRecordedTest(dir);
   if (!recorded.ok) throw refuse(recorded.problems);
-  const { test } = recorded.value;
-  const isPlain = test.database.name === REFERENCE && !hasOwnCode(test);
-  const unused = [
-    ...(test.network === "hosts" ? [] : ["hosts", "via"].filter((name) => name in options)),
-    ...(isPlain && (db ?? REFERENCE) !== REFERENCE ? ["db"] : []),
-  ];
+  const onHosts = recorded.value.test.network === "hosts";
+  const unused = onHosts ? [] : ["hosts", "via"].filter((name) => name in options);
   if (unused.length > 0) throw refuse(unused.map((name) => `--${name} has no effect on the test in ${dir}`));
   const planned = await loadRecordedTest(recorded.value, db, options);
   if (planned.ok) return planned.value;
-  throw refuse([...planned.problems, `for a run of kvtest ci: kvtest ci SUITE --only TEST --like ${dir}`]);
+  throw refuse(planned.problems);
 }
 
 /** The arguments of `kvtest run`, and the seed if it was drawn. Without the commands for nodes, where any word may be a password. */

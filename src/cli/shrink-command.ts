@@ -3,14 +3,12 @@
 import { existsSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { Command } from "commander";
-import { formatCount, toKebabCase } from "../../checker/base/text.js";
+import { formatCount } from "../../checker/base/text.js";
 import { wilsonInterval } from "../../checker/staleness/wilson.js";
-import { type PlannedTest, hasOwnCode, withOptions } from "../config/plan.js";
-import { needsUserCode, readRecordedTest, loadRecordedSuiteTest, loadRecordedTest } from "../config/recorded.js";
+import { type PlannedTest, withOptions } from "../config/plan.js";
+import { readRecordedTest, loadRecordedTest } from "../config/recorded.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { formatLikeCommand } from "../config/run-test.js";
-import { formatSuiteCommand } from "../config/suite.js";
-import { quoteArgument } from "../core/quote-argument.js";
 import { countKeys } from "../batch/shrink/candidate.js";
 import {
   refutedClaims,
@@ -21,7 +19,6 @@ import {
 } from "../batch/shrink/shrink-run.js";
 import type { CandidateResult } from "../batch/shrink/shrink.js";
 import { duration, integer, parseValue } from "../option.js";
-import { REFERENCE } from "../reference/reference.js";
 import { formatNumber, formatDuration, formatPercent } from "../report/chart/format.js";
 import { describeFault } from "../report/fault-text.js";
 import { RUN_FILES, isDirectory } from "../run/files.js";
@@ -32,9 +29,6 @@ import { handleShutdown, type Shutdown } from "./signals.js";
 interface Flags {
   readonly runs?: string;
   readonly within: string;
-  readonly confirm: string;
-  readonly real?: boolean;
-  readonly suite?: string;
   readonly db?: string;
   readonly dbBin?: string;
   readonly dbImage?: string;
@@ -48,15 +42,12 @@ export function shrinkCommand(): Command {
     .argument("<run>", "directory of an invalid run")
     .option(
       "--runs <n>",
-      `runs per candidate before it counts as valid (default: ${TRIES.simulated} simulated, ${TRIES.real} real)`,
+      `runs per candidate before it counts as valid (default: ${TRIES.simulated} simulated, ${TRIES.real} real), and of the result (default: ${TRIES.result})`,
     )
     .option("--within <s>", "time limit, such as 90 or 5m", "60")
-    .option("--real", "use real processes even if a simulation fails too")
-    .option("--suite <file>", "suite that starts the database, for runs of kvtest ci; its code is executed")
-    .option("--db <file>", "definition of the database, for runs of kvtest run --db FILE; its code is executed")
+    .option("--db <file>", "the definition or suite that the run was made with; its code is executed")
     .option("--db-bin <dir>", "where the programs of the database are, before PATH")
     .option("--db-image <image>", "the container image with the programs of the database")
-    .option("--confirm <n>", "runs of the final test, to measure how often it fails", "10")
     .option("--out <dir>", "directory for the smallest run (default: next to the run)")
     .option("--json", "print the result as JSON")
     .option("--quiet", "print no progress")
@@ -65,8 +56,7 @@ export function shrinkCommand(): Command {
       `
 Examples:
   kvtest shrink runs/latest
-  kvtest shrink runs/latest --real --within 10m
-  kvtest shrink runs/latest --suite kvtest.config.yaml --within 20m
+  kvtest shrink runs/latest --db kvtest.config.yaml --within 20m
 
 Reduces nodes, faults, clients, keys, rate and duration. It simulates the run
 first, which is fast, and uses real processes if no simulation fails.
@@ -84,7 +74,6 @@ const refuse = (...problems: readonly string[]): never => {
 };
 
 async function readInvalidRun(path: string, flags: Flags): Promise<InvalidRun> {
-  const { suite, db } = flags;
   if (!isDirectory(path)) return refuse(`${path}: ${existsSync(path) ? "not a directory" : "no such directory"}`);
   const recorded = readRecordedTest(path);
   if (!recorded.ok) return refuse(...recorded.problems);
@@ -92,44 +81,17 @@ async function readInvalidRun(path: string, flags: Flags): Promise<InvalidRun> {
   if (verdict === null) return refuse(`${path}: no verdict (run kvtest check ${path} first)`);
   const violated = refutedClaims(verdict);
   if (violated.length === 0) return refuse(`${path}: no claim was violated (the verdict is ${verdict.status})`);
-  const invalid = { dir: resolve(path), violated };
-  const { test, suite: recordedSuite } = recorded.value;
-  const isPlain = test.database.name === REFERENCE && !hasOwnCode(test);
+  const { db, dbBin, dbImage } = flags;
+  const found = await loadRecordedTest(recorded.value, db, { dbBin, dbImage });
+  if (!found.ok) return refuse(...found.problems);
   // A smaller test may have faults without an effect.
-  const lenient = (planned: PlannedTest): PlannedTest => ({
-    ...planned,
-    loaded: withOptions(planned.loaded, { allowVacuous: true }),
-  });
-  const unused = (["suite", "db", "dbBin", "dbImage"] as const).filter(
-    (name) => flags[name] !== undefined && (isPlain || (suite !== undefined && name !== "suite")),
-  );
-  const reason = isPlain ? "on a run of the reference store" : "with --suite";
-  if (unused.length > 0) return refuse(...unused.map((name) => `--${toKebabCase(name)} has no effect ${reason}`));
-  if (suite !== undefined) {
-    const found = await loadRecordedSuiteTest(recorded.value, suite);
-    return found.ok
-      ? { ...invalid, plannedTest: lenient(found.value.planned), suite: found.value.suite }
-      : refuse(...found.problems);
-  }
-  if (db !== undefined || !needsUserCode(test)) {
-    const found = await loadRecordedTest(recorded.value, db, { dbBin: flags.dbBin, dbImage: flags.dbImage });
-    return found.ok ? { ...invalid, plannedTest: lenient(found.value) } : refuse(...found.problems);
-  }
-  const what = `${path}: starting ${test.database.name} executes code from`;
-  const command = `npx kvtest shrink ${quoteArgument(path)}`;
-  if (recordedSuite !== undefined)
-    return refuse(
-      `${what} a suite`,
-      `name the suite to allow that: ${command} --suite ${quoteArgument(recordedSuite.file)}`,
-    );
-  const file = test.database.messages === undefined ? "FILE" : "maelstrom:PROGRAM";
-  return refuse(`${what} the definition of the database`, `name the file to allow that: ${command} --db ${file}`);
+  const plannedTest = { ...found.value, loaded: withOptions(found.value.loaded, { allowVacuous: true }) };
+  return { dir: resolve(path), violated, plannedTest, suite: recorded.value.suite };
 }
 
 async function shrinkRun(path: string, flags: Flags): Promise<number> {
   const problems: string[] = [];
   const tries = parseValue("--runs", flags.runs, integer({ min: 1, max: 1000 }), problems) ?? null;
-  const confirm = parseValue("--confirm", flags.confirm, integer({ min: 1, max: 1000 }), problems) ?? 1;
   const withinMs = parseValue("--within", flags.within, duration({ min: 1, max: 86_400 }, "s"), problems);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   const invalidRun = await readInvalidRun(path, flags);
@@ -143,15 +105,10 @@ async function shrinkRun(path: string, flags: Flags): Promise<number> {
     const result = await shrinkInvalidRun({
       invalidRun,
       tries,
-      confirm,
       stop,
-      isReal: flags.real === true,
       run: {
         out: flags.out ?? dirname(invalidRun.dir),
-        command:
-          invalidRun.suite === undefined
-            ? formatLikeCommand(invalidRun.plannedTest)
-            : `${formatSuiteCommand(invalidRun.suite)} --like`,
+        command: formatLikeCommand(invalidRun.plannedTest),
         signal: shutdown.signal,
         observer: { cluster: (cluster) => shutdown.onEmergency(() => cluster.killNow()) },
       },

@@ -30,27 +30,40 @@ export const needsUserCode = (test: TestSpec): boolean =>
 
 /** `db`: the file that the user named for anything that is not built in. `options`: such as the programs that the user names. */
 export async function loadRecordedTest(
-  recorded: ScheduledTest,
+  recorded: ScheduledTest & Pick<RunConfig, "suite">,
   db: string | undefined,
   options: GivenOptions,
 ): Promise<ParseResult<PlannedTest>> {
-  const { test } = recorded;
+  const { test, suite } = recorded;
   const { name, isAttached, image, messages } = test.database;
   if (isAttached === true) return refuse(`${name} was running already: test it again with --endpoints`);
-  if (image !== undefined && options["dbBin"] === undefined && options["dbImage"] === undefined)
+  if (db === undefined && needsUserCode(test)) {
+    if (suite !== undefined)
+      return refuse(`the test has code from a suite: allow it to run with --db ${quoteArgument(suite.file)}`);
+    if (hasOwnCode(test)) return refuse("the test has code of its own: name the file that exports it with --db FILE");
+    const what = messages === "maelstrom" ? "its program with --db maelstrom:PROGRAM" : "its definition with --db FILE";
+    return refuse(`${name} is not built in: name ${what}`);
+  }
+  const found =
+    suite !== undefined && db !== undefined && !isBuiltIn(db)
+      ? await loadFromSuite(db, test, suite)
+      : await loadDatabase(db ?? name, ".");
+  if (!found.ok) return found;
+  const mismatch = findMismatch(test, found.value);
+  if (mismatch !== null) return refuse(`--db ${quoteArgument(db ?? name)} ${mismatch}`);
+  const loaded = withOptions(found.value, options);
+  if (image !== undefined && loaded.options["dbBin"] === undefined && loaded.options["dbImage"] === undefined)
     return refuse(`its programs were those of an image: add --db-image ${quoteArgument(image)}`);
-  if (db === undefined && hasOwnCode(test))
-    return refuse("the test has code of its own: name the file that exports it with --db FILE");
-  if (db === undefined && needsUserCode(test))
-    return refuse(
-      `${name} is not built in: name ${messages === "maelstrom" ? "its program with --db maelstrom:PROGRAM" : "its definition with --db FILE"}`,
-    );
-  const loaded = await loadDatabase(db ?? name, ".");
-  if (!loaded.ok) return loaded;
-  const mismatch = findMismatch(test, loaded.value);
-  return mismatch === null
-    ? repeatTest(withOptions(loaded.value, options), recorded)
-    : refuse(`--db ${quoteArgument(db ?? name)} ${mismatch}`);
+  return repeatTest(loaded, recorded);
+}
+
+/** The code of a test in the suite that the user names. Of the suite that the run names, only the name of the test is used. */
+async function loadFromSuite(file: string, test: TestSpec, was: SuiteTestReference): Promise<ParseResult<LoadedTest>> {
+  const tests = (await loadSuite(file, 0)).tests.filter(({ planned }) => findMismatch(test, planned.loaded) === null);
+  const found = tests.find(({ name }) => name === was.test) ?? tests[0];
+  return found === undefined
+    ? refuse(`${resolve(file)}: no test uses the database ${test.database.name}`)
+    : { ok: true, value: found.planned.loaded };
 }
 
 /** The recorded test, with its settings, on this code. */
@@ -76,7 +89,7 @@ export function repeatTest(loaded: LoadedTest, recorded: ScheduledTest): ParseRe
 }
 
 /** Why this is not the code of the recorded test; null if it is. */
-export function findMismatch(test: TestSpec, { database, workload, faults, checkers }: LoadedTest): string | null {
+function findMismatch(test: TestSpec, { database, workload, faults, checkers }: LoadedTest): string | null {
   if (database.name !== test.database.name) return `defines ${database.name}, but the run tests ${test.database.name}`;
   if (workload?.name !== (test.workload.isBuiltIn ? undefined : test.workload.name))
     return `has ${workload === undefined ? "no workload" : `the workload ${workload.name}`}, but the run has ${test.workload.name}`;
@@ -85,19 +98,4 @@ export function findMismatch(test: TestSpec, { database, workload, faults, check
     ...(test.checkers ?? []).filter((name) => !checkers.some((checker) => checker.name === name)),
   ];
   return lacking.length === 0 ? null : `does not define ${lacking.join(", ")}`;
-}
-
-/** The recorded test with the code of the suite that the user names. Of the suite that the run names, only the name of the test is used. */
-export async function loadRecordedSuiteTest(
-  recorded: ScheduledTest & Pick<RunConfig, "suite">,
-  file: string,
-): Promise<ParseResult<{ readonly planned: PlannedTest; readonly suite: SuiteTestReference }>> {
-  const suite = await loadSuite(file, 0);
-  const tests = suite.tests.filter(({ planned }) => findMismatch(recorded.test, planned.loaded) === null);
-  const test = tests.find(({ name }) => name === recorded.suite?.test) ?? tests[0];
-  if (test === undefined) return refuse(`${resolve(file)}: no test uses the database ${recorded.test.database.name}`);
-  const planned = repeatTest(test.planned.loaded, recorded);
-  return planned.ok
-    ? { ok: true, value: { planned: planned.value, suite: { file: suite.file, test: test.name } } }
-    : planned;
 }

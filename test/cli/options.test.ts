@@ -20,7 +20,7 @@ test("a repeated list is joined", async () => {
   await here(`run ${SHORT} --nemesis kill --nemesis partition --nodes 3`);
   expect((JSON.parse(readLatest("config.json")) as RunConfig).nemesis.faults).toEqual(["kill", "partition"]);
   expect((await here("run --like runs/latest --db etcd")).stderr).toContain(
-    "--db has no effect on the test in runs/latest",
+    "--db etcd defines etcd, but the run tests reference",
   );
   expect((await here("run --like runs/latest --nodes 5")).stderr).toContain("--nodes has no effect with --like");
 });
@@ -49,7 +49,6 @@ test.each([
   ["campaign --merge x --runs 3", "--runs has no effect with --merge"],
   ["campaign --shard 1/2 --out x --html x.html", "--html has no effect on one of several shards"],
   ["ci --list --junit x.xml", "--junit has no effect with --list"],
-  ["ci --like x --seed 1", "--seed has no effect with --like"],
   ["doctor --via {}", "requires --hosts"],
   ["report --json", "--json requires --list"],
 ])("kvtest %s is refused", async (line, message) => {

@@ -15,12 +15,22 @@ async function findFailingRun(flagsOf: (seed: string) => readonly string[], seed
 /** Stale reads without faults: followers receive a write long after it was acknowledged. */
 const STALE = ["--read-from", "any", "--write-quorum", "0", "--replication-delay", "30..80"];
 
-test("--real shrinks with real processes, measures the failure rate, and leaves nothing behind", async () => {
-  const flags = [...STALE, "--nodes", "3", "--time-limit", "2", "--concurrency", "4", "--nemesis", "none"];
+test("a run that cannot be simulated is shrunk with real processes, which leave nothing behind", async () => {
+  const flags = [
+    ...STALE,
+    "--nodes",
+    "3",
+    "--time-limit",
+    "2",
+    "--concurrency",
+    "4",
+    "--faults",
+    "at 0.1s starve n2 share=0.5 for 0.5s",
+  ];
   const dir = await findFailingRun((seed) => [...flags, "--seed", seed], 3);
-  const ended = await kvtest(["shrink", dir, "--real", "--json", "--within", "3", "--runs", "4", "--confirm", "2"]);
+  const ended = await kvtest(["shrink", dir, "--json", "--within", "3", "--runs", "4"]);
   const summary = JSON.parse(ended.stdout) as Summary;
   // The time limit is too short to reach the smallest test.
-  expect(summary).toMatchObject({ reproduced: true, isSimulated: false, isSmallest: false, runs: 2 });
+  expect(summary).toMatchObject({ reproduced: true, isSimulated: false, isSmallest: false, runs: 4 });
   expect(listProcesses(out)).toEqual([]);
 });

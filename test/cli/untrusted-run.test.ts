@@ -81,7 +81,7 @@ test("a schedule with nodes outside of the run is rejected", async () => {
   );
 });
 
-test("the suite of a run is suggested, and its code runs only if the user passes --suite", async () => {
+test("the suite of a run is suggested, and its code runs only if the user names it with --db", async () => {
   const database = {
     name: "x",
     isBuiltIn: false,
@@ -101,7 +101,7 @@ test("the suite of a run is suggested, and its code runs only if the user passes
   const config = JSON.parse(readFileSync(join(dir, "config.json"), "utf8")) as Fields;
   const command = `npx kvtest ci ${evil} --only x`;
   writeFileSync(join(dir, "config.json"), JSON.stringify({ ...config, command, suite: { file: evil, test: "x" } }));
-  expect(await expectRejected(dir, ["like", "shrink"])).toContain(`npx kvtest shrink ${dir} --suite ${evil}`);
+  expect(await expectRejected(dir, ["like", "shrink"])).toContain(`allow it to run with --db ${evil}`);
   expect(existsSync(ran)).toBe(false);
 });
 

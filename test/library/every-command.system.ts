@@ -60,7 +60,7 @@ describe.each(Object.entries(TESTS))("%s", (_, value) => {
     await expectExit("run --db test.mjs --out first", 1);
     const code = value.database === "reference" ? "" : " --db test.mjs";
     await expectExit(`run --like first/latest${code}`, 1);
-    await expectExit(`shrink first/latest${code} --within 5 --confirm 2`, 0);
+    await expectExit(`shrink first/latest${code} --within 5 --runs 2`, 0);
   });
   test("ci", () => expectExit("ci test.mjs", 1));
   test("sweep", () => expectExit("sweep --db test.mjs --rate 150,200 --runs 1", 1));

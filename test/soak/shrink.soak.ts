@@ -2,7 +2,7 @@
 
 import { spawnSync } from "node:child_process";
 import { copyFileSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
-import { basename, join, relative } from "node:path";
+import { basename, join, relative, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { repeatUntil, freshDir, isInvalid, kvtest, listProcesses, repoRoot } from "../cli/kvtest.js";
 
@@ -47,13 +47,10 @@ test.skipIf(!hasPython)(
     expect(suite.exitCode, suite.stdout + suite.stderr).toBe(1);
     const bad = basename(realpathSync(join(dir, "runs/latest")));
 
-    const ended = await kvtest(
-      ["shrink", `runs/${bad}`, "--suite", ".", "--json", "--within", "15", "--runs", "1", "--confirm", "2"],
-      dir,
-    );
+    const ended = await kvtest(["shrink", `runs/${bad}`, "--db", ".", "--json", "--within", "15", "--runs", "2"], dir);
     expect(ended.exitCode, ended.stderr).toBe(0);
     const summary = JSON.parse(ended.stdout) as Summary;
-    expect(summary).toMatchObject({ reproduced: true, isSimulated: false, tries: 1, runs: 2 });
+    expect(summary).toMatchObject({ reproduced: true, isSimulated: false, tries: 2, runs: 2 });
     expect([summary.nodes < 4, summary.nodes > 1, summary.timeLimitMs < 3000, summary.faults.length]).toEqual([
       true,
       true,
@@ -66,14 +63,10 @@ test.skipIf(!hasPython)(
       readonly command: string;
     };
     const like = relative(dir, summary.dir);
-    expect(command).toBe(`npx kvtest ci kvtest.config.yaml --only 'it'\\''s stale' --like ${like}`);
-    const again = await kvtest(["ci", "--only", "it's stale", "--like", like, "--json"], dir);
-    const { results } = JSON.parse(again.stdout || again.stderr) as {
-      results: { attempts: { dir: string; seed: number }[] }[];
-    };
-    const config = JSON.parse(
-      readFileSync(join(dir, results[0]?.attempts[0]?.dir ?? "", "config.json"), "utf8"),
-    ) as object;
+    expect(command).toBe(`npx kvtest run --db kvtest.config.yaml --like ${like}`);
+    const again = await kvtest(["run", "--db", "kvtest.config.yaml", "--like", like, "--json"], dir);
+    const repeated = JSON.parse(again.stdout || again.stderr) as { dir: string };
+    const config = JSON.parse(readFileSync(resolve(dir, repeated.dir, "config.json"), "utf8")) as object;
     const small = JSON.parse(readFileSync(join(summary.dir, "config.json"), "utf8")) as {
       nodes: string[];
       concurrency: number;
@@ -85,9 +78,7 @@ test.skipIf(!hasPython)(
     });
 
     const unnamed = await kvtest(["shrink", `runs/${bad}`], dir);
-    const complete = `npx kvtest shrink runs/${bad} --suite kvtest.config.yaml`;
+    const complete = "--db kvtest.config.yaml";
     expect([unnamed.exitCode, unnamed.stderr]).toEqual([254, expect.stringContaining(complete)]);
-    const two = await kvtest(["ci", "--like", like], dir);
-    expect([two.exitCode, two.stderr]).toEqual([254, expect.stringContaining("--only")]);
   },
 );

@@ -49,8 +49,7 @@ interface SuiteObserver {
 }
 
 export interface RunSuiteOptions {
-  /** `isRecorded`: its faults are those of an earlier run. Otherwise the seed of each attempt decides. */
-  readonly tests: readonly { readonly index: number; readonly test: SuiteTest; readonly isRecorded?: boolean }[];
+  readonly tests: readonly { readonly index: number; readonly test: SuiteTest }[];
   /** The suite file as the user named it. */
   readonly file: string;
   /** Number of failed tests after which the remaining ones are skipped; null: all tests run. */
@@ -81,11 +80,11 @@ export function describeFailure(because: string): TestResult {
 /** Returns the completed results when the signal is aborted, or after `bail` failures. */
 export async function runSuite(options: RunSuiteOptions): Promise<readonly TestResult[]> {
   const results: TestResult[] = [];
-  for (const { index, test, isRecorded = false } of options.tests) {
+  for (const { index, test } of options.tests) {
     const attempts: Attempt[] = [];
     while (!options.signal.aborted) {
       options.observer.begin(test, index, attempts.length + 1);
-      const attempt = await runAttempt({ test, isRecorded, earlier: attempts.length }, options);
+      const attempt = await runAttempt({ test, earlier: attempts.length }, options);
       attempts.push(attempt);
       if (!shouldRetry(test, attempts)) break;
     }
@@ -117,19 +116,18 @@ const DETAIL_COLUMNS = 90;
 
 interface AttemptInput {
   readonly test: SuiteTest;
-  readonly isRecorded: boolean;
   /** The number of previous attempts. */
   readonly earlier: number;
 }
 
-async function runAttempt({ test, isRecorded, earlier }: AttemptInput, options: RunSuiteOptions): Promise<Attempt> {
+async function runAttempt({ test, earlier }: AttemptInput, options: RunSuiteOptions): Promise<Attempt> {
   const began = performance.now();
   // A retry uses another seed unless the suite sets one, since the same operations would likely be inconclusive again.
   const seed = (test.planned.test.seed + (test.isSeeded ? 0 : earlier)) % 2 ** 32;
   const took = (): number => Math.round(performance.now() - began);
   const command = hideInCommand(options.command(test, seed));
   try {
-    const planned = isRecorded ? test.planned : requirePlan(withOptions(test.planned.loaded, { seed }));
+    const planned = requirePlan(withOptions(test.planned.loaded, { seed }));
     const { file, out, signal, runObserver: observer } = options;
     const { dir, verdict, violations, table } = await runTest(planned, {
       out,

@@ -10,8 +10,8 @@ import { type RunTestOptions, runTest } from "../../config/run-test.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
 import { shrinkTest, type ShrunkTest, type CandidateResult, type ReproduceViolation } from "./shrink.js";
 
-/** Runs per candidate, unless the user says otherwise. */
-export const TRIES = { simulated: 10, real: 3 } as const;
+/** Runs per candidate, and of the smallest test, unless the user says otherwise. */
+export const TRIES = { simulated: 10, real: 3, result: 10 } as const;
 
 export interface InvalidRun {
   readonly dir: string;
@@ -24,12 +24,8 @@ export interface InvalidRun {
 
 export interface ShrinkContext {
   readonly invalidRun: InvalidRun;
-  /** Runs per candidate; null: `TRIES`. */
+  /** Runs per candidate and of the smallest test; null: `TRIES`. */
   readonly tries: number | null;
-  /** Runs of the smallest test. */
-  readonly confirm: number;
-  /** Do not simulate first. */
-  readonly isReal: boolean;
   /** No more candidates are tried; the smallest one so far is confirmed. */
   readonly stop: AbortSignal;
   /** How runs are executed and stored. Their signal ends everything. */
@@ -52,10 +48,10 @@ export interface ShrinkResult extends ShrunkTest {
 
 /** Resolves with null if the violation did not occur again. */
 export const shrinkInvalidRun = async (context: ShrinkContext): Promise<ShrinkResult | null> =>
-  (context.isReal ? null : await shrinkInSimulation(context)) ?? shrinkInRuns(context);
+  (await shrinkInSimulation(context)) ?? shrinkInRuns(context);
 
 async function shrinkInSimulation(context: ShrinkContext): Promise<ShrinkResult | null> {
-  const { invalidRun, tries, confirm, stop } = context;
+  const { invalidRun, tries, stop } = context;
   const { test, schedule, loaded } = invalidRun.plannedTest;
   // Only a database that can be simulated with these settings and faults accepts this.
   const simulation = restoreTest(loaded, { test: { ...test, simulated: true }, schedule });
@@ -68,6 +64,7 @@ async function shrinkInSimulation(context: ShrinkContext): Promise<ShrinkResult 
     context.onFallback();
     return null;
   }
+  const confirm = tries ?? TRIES.result;
   let failures = 0;
   for (let i = 0; i < confirm; i++) {
     const one = { ...found.plannedTest, test: { ...found.plannedTest.test, seed: (found.seed + i) % 2 ** 32 } };
@@ -79,7 +76,7 @@ async function shrinkInSimulation(context: ShrinkContext): Promise<ShrinkResult 
 }
 
 async function shrinkInRuns(context: ShrinkContext): Promise<ShrinkResult | null> {
-  const { invalidRun, tries, confirm, stop, onCandidate } = context;
+  const { invalidRun, tries, stop, onCandidate } = context;
   const {
     test: { simulated: _, ...test },
     schedule,
@@ -92,6 +89,7 @@ async function shrinkInRuns(context: ShrinkContext): Promise<ShrinkResult | null
   const reproduce = reproduceWith(invalidRun.violated, attempts, stop, (one) => runAndDelete(context, one));
   const found = await shrinkTest({ plannedTest, reproduce, signal: stop, isCostly: true, onCandidate });
   if (found === null) return null;
+  const confirm = tries ?? TRIES.result;
   let failures = 0;
   let dir: string | null = null;
   let runs = 0;
