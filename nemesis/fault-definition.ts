@@ -1,17 +1,18 @@
 /** Everything that kvtest knows about a kind of fault. Each kind is one record in `faults/`, listed in `fault.ts`. */
 
+import type * as z from "zod";
 import type { Begin, InjectionContext } from "./inject/injection-context.js";
 import type { LabelledDraw } from "./schedule/draw.js";
 import type { FaultWindow } from "./schedule/fault-windows.js";
-import type { Fields, FaultParams, Values } from "./schedule/field.js";
+import type { Draws, FaultParams, Param, Values } from "./schedule/fault-params.js";
 import type { ScheduleOptions } from "./schedule/schedule-options.js";
 import type { FaultKind } from "./fault.js";
 import type { FaultLimits, FaultSupport } from "./fault-support.js";
 import type { InjectionResult, NodeName, NodeSelector, System, Target } from "./system.js";
 
 /** Method syntax, so that the record of one kind is assignable to `FaultDefinition`. */
-export interface FaultDefinition<F extends Fields = Fields> {
-  /** The fields of the fault besides `f`. */
+export interface FaultDefinition<F extends z.ZodRawShape = z.ZodRawShape> {
+  /** The schemas of the fields of the fault besides `f`. */
   readonly fields: F;
   /** Why the system does not support the kind, even with its default options; null if it does. */
   findMissingCapability(system: System): string | null;
@@ -22,6 +23,8 @@ export interface FaultDefinition<F extends Fields = Fields> {
 
   /** Parses what a statement names before its parameters, such as `n1,n2` in `kill n1,n2 signal=term`. */
   readonly parseSubject: (subject: string, options: StatementOptions) => object;
+  /** Parses the parameters of a statement into fields. `flap=100ms/50ms` calls `flap` with two texts. */
+  readonly words?: { readonly [word: string]: (...texts: string[]) => object };
   /** Other statements for faults of this kind, by their first word. */
   readonly shorthands?: { readonly [verb: string]: (subject: string, options: StatementOptions) => object };
   /** A statement that ends faults of this kind, like `heal`. */
@@ -29,6 +32,10 @@ export interface FaultDefinition<F extends Fields = Fields> {
   /** Faults of this kind are never reverted, so a statement needs no duration. */
   readonly isPermanent?: true;
 
+  /** The settings that `drawFields` uses. */
+  readonly params?: readonly Param[];
+  /** Draws the fields that `place` does not. */
+  drawFields?(draws: Draws): Partial<Values<F>>;
   /** Draws when the faults happen and whom they hit. Absent: faults of this kind are not drawn. */
   place?(context: PlacementContext): readonly Placement[];
   /** Draws the fields with which a fault hits this client instead of nodes. Absent: drawn faults never do. */

@@ -20,7 +20,7 @@ import { PROMOTE } from "./faults/promote.js";
 import { CRASH_LOOP, ROLLING } from "./faults/restarts.js";
 import { STARVE } from "./faults/starve.js";
 import type { Trigger } from "./schedule/schedule-options.js";
-import { listParams, type ParamSpec, type Values } from "./schedule/field.js";
+import type { Param, Values } from "./schedule/fault-params.js";
 import { listCutLinks } from "./schedule/grudge.js";
 import { isClient } from "./system.js";
 
@@ -61,10 +61,10 @@ export const FAULT_KINDS = Object.keys(DEFINITIONS) as [FaultKind, ...FaultKind[
 export const definitionOf = (kind: FaultKind): FaultDefinition => DEFINITIONS[kind];
 
 /** The parameters of faults for `--set`, and the kinds that have them. */
-export const FAULT_PARAMS: ReadonlyMap<string, ParamSpec & { readonly kinds: readonly FaultKind[] }> = new Map(
-  FAULT_KINDS.flatMap((kind) => Object.entries(listParams(DEFINITIONS[kind].fields))).map(([name, spec]) => [
-    name,
-    { ...spec, kinds: FAULT_KINDS.filter((kind) => name in listParams(DEFINITIONS[kind].fields)) },
+export const FAULT_PARAMS: ReadonlyMap<string, Param & { readonly kinds: readonly FaultKind[] }> = new Map(
+  FAULT_KINDS.flatMap((kind) => definitionOf(kind).params ?? []).map((param) => [
+    param.name,
+    { ...param, kinds: FAULT_KINDS.filter((kind) => definitionOf(kind).params?.includes(param)) },
   ]),
 );
 

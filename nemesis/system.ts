@@ -19,8 +19,10 @@ export const CLIENTS = "clients";
 /** One client as the target of a fault, by its number in the history. No node can have such a name. */
 export const nameClient = (number: number): string => `client:${number}`;
 
+export const CLIENT_NAME = /^client:(?:0|[1-9]\d{0,4})$/;
+
 export const isClient = (name: unknown): name is `client:${number}` =>
-  typeof name === "string" && /^client:(?:0|[1-9]\d{0,4})$/.test(name);
+  typeof name === "string" && CLIENT_NAME.test(name);
 
 export const numberOfClient = (name: string): number => Number(name.slice("client:".length));
 

@@ -1,39 +1,36 @@
 /** Shifts the wall clock of nodes, makes it jump, or changes its rate. The evidence is the clock as the node reads it. */
 
+import * as z from "zod";
 import { type FaultDefinition, needNodeMethods } from "../fault-definition.js";
 import { describeTargets, explainMissing, type InjectionContext } from "../inject/injection-context.js";
-import { type Field, number, type Values, variants } from "../schedule/field.js";
+import { type Draws, numberParam, type Values, wordParam } from "../schedule/fault-params.js";
+import { parseNumber, parseTime } from "../schedule/statement-values.js";
 import { placeOnRunningNodes } from "../schedule/placement.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { ClockSetting, FaultEvidence, InjectionResult, Target } from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
 
-const distance = number("offset", { min: 1, unit: "ms", drawn: { param: "clock.offset", from: [10, 300_000] } });
+const SKEWS = wordParam("clock.skews", ["bump", "strobe", "rate"]);
+const DISTANCE = numberParam("clock.offset", [10, 300_000], { min: 1, unit: "ms" });
+const PERIOD = numberParam("clock.period", [5, 500], { min: 1, unit: "ms" });
+const RATE = numberParam("clock.rate", [0.5, 2], { min: 0.001, max: 1000, digits: 4 });
+
 /** Ahead or, if it is negative, behind. */
-const offsetMs: Field<number> = {
-  ...distance,
-  read: (json, at, reader) =>
-    typeof json === "number" && Number.isFinite(json) ? json : reader.reject(at, json, "a number of ms"),
-  draw: (draws) => (distance.draw?.(draws) ?? 0) * (draws.pick("sign") < 0.5 ? -1 : 1),
-};
+const offsetMs = z.number("a number of ms");
 
 const fields = {
   who: NODES,
-  skew: variants(
-    {
-      /** The clock is `offsetMs` ahead until the fault ends. */
-      bump: { offsetMs },
-      /** It jumps between that and the true time every `periodMs`. */
-      strobe: {
-        offsetMs,
-        periodMs: number("period", { min: 1, unit: "ms", drawn: { param: "clock.period", from: [5, 500] } }),
-      },
-      /** It runs `rate` times as fast as true time (1.01 gains 10 ms a second) and jumps back at the end. */
-      rate: {
-        rate: number("rate", { min: 0.001, max: 1000, digits: 4, drawn: { param: "clock.rate", from: [0.5, 2] } }),
-      },
-    },
-    { param: "clock.skews", from: ["bump", "strobe", "rate"], label: "skew" },
+  skew: z.discriminatedUnion(
+    "kind",
+    [
+      // The clock is `offsetMs` ahead until the fault ends.
+      z.strictObject({ kind: z.literal("bump"), offsetMs }),
+      // It jumps between that and the true time every `periodMs`.
+      z.strictObject({ kind: z.literal("strobe"), offsetMs, periodMs: PERIOD.schema }),
+      // It runs `rate` times as fast as true time (1.01 gains 10 ms a second) and jumps back at the end.
+      z.strictObject({ kind: z.literal("rate"), rate: RATE.schema }),
+    ],
+    `one of ${SKEWS.among.join(", ")}`,
   ),
 };
 
@@ -43,6 +40,15 @@ export const CLOCK: FaultDefinition<typeof fields> = {
   fields,
   findMissingCapability: needNodeMethods({ setClock: "set the clock of" }),
   parseSubject: parseNodes,
+  words: {
+    bump: (offset) => ({ skew: { kind: "bump", offsetMs: parseTime(offset) } }),
+    strobe: (offset, period) => ({
+      skew: { kind: "strobe", offsetMs: parseTime(offset), periodMs: parseTime(period) },
+    }),
+    rate: (rate) => ({ skew: { kind: "rate", rate: parseNumber(rate) } }),
+  },
+  params: [SKEWS, DISTANCE, PERIOD, RATE],
+  drawFields: (draws) => ({ skew: drawSkew(draws) }),
   place: placeOnRunningNodes,
   inject: setClocks,
   describe: ({ skew }, nodes) => {
@@ -53,6 +59,13 @@ export const CLOCK: FaultDefinition<typeof fields> = {
       : `clock of ${nodes} jumps ${off} and back every ${formatNumber(skew.periodMs)} ms`;
   },
 };
+
+function drawSkew(draws: Draws): ClockFault["skew"] {
+  const kind = SKEWS.draw(draws, "skew");
+  if (kind === "rate") return { kind, rate: RATE.draw(draws, "rate") };
+  const offset = { offsetMs: DISTANCE.draw(draws, "offset") * (draws.pick("sign") < 0.5 ? -1 : 1) };
+  return kind === "bump" ? { kind, ...offset } : { kind, ...offset, periodMs: PERIOD.draw(draws, "period") };
+}
 
 async function setClocks(context: InjectionContext, { who, skew }: ClockFault): Promise<InjectionResult> {
   const selected = await context.selectTargets(who, (target) => explainMissing(target, "setClock"));

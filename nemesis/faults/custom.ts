@@ -4,15 +4,8 @@ import type { FaultDefinition } from "../fault-definition.js";
 import { describeTargets, unsupported } from "../inject/injection-context.js";
 import { createDraw } from "../schedule/draw.js";
 import { planWindows } from "../schedule/fault-windows.js";
-import type { Field } from "../schedule/field.js";
 import { drawOneNode } from "../schedule/placement.js";
-import { NODES, parseNodes } from "../schedule/target-fields.js";
-import { NODE_NAME } from "../system.js";
-
-const NAME: Field<string> = {
-  read: (json, at, reader) =>
-    typeof json === "string" && NODE_NAME.test(json) ? json : reader.reject(at, json, "a name"),
-};
+import { NAME, NODES, parseNodes } from "../schedule/target-fields.js";
 
 const fields = { name: NAME, who: NODES };
 

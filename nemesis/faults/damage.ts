@@ -1,5 +1,6 @@
 /** Kills nodes, damages or deletes their files, and restarts them with what is left. The evidence is what was changed. */
 
+import * as z from "zod";
 import { explainUnsupportedValue, type FaultDefinition, needNodeMethods } from "../fault-definition.js";
 import {
   type Begin,
@@ -10,7 +11,8 @@ import {
   waitForAll,
 } from "../inject/injection-context.js";
 import { createDraw, type LabelledDraw, pickOne, shuffle } from "../schedule/draw.js";
-import { number, optional, type Values, variants } from "../schedule/field.js";
+import { type Draws, numberParam, type Values, wordParam } from "../schedule/fault-params.js";
+import { parseNumber } from "../schedule/statement-values.js";
 import { minorityOf } from "../schedule/grudge.js";
 import { placeInFreeTime } from "../schedule/placement.js";
 import type { ScheduleOptions } from "../schedule/schedule-options.js";
@@ -20,20 +22,25 @@ import { formatNumber } from "../../checker/base/text.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { drawKilledNodes } from "./kill.js";
 
+const KINDS = wordParam("damage.kinds", ["lose-unsynced", "torn", "flip", "truncate"]);
+const BITS = numberParam("damage.bits", [1, 8], { min: 1 });
+const BYTES = numberParam("damage.bytes", [1, 512], { min: 1 });
+
 const damageFields = {
   who: NODES,
-  damage: variants(
-    {
-      /** Everything that was not synced is lost. */
-      "lose-unsynced": {},
-      /** The last write is incomplete. */
-      torn: {},
-      /** So many bits are flipped. Default 1. */
-      flip: { bits: optional(number("bits", { min: 1, drawn: { param: "damage.bits", from: [1, 8] } })) },
-      /** The last bytes of a file are lost. */
-      truncate: { bytes: number("bytes", { min: 1, drawn: { param: "damage.bytes", from: [1, 512] } }) },
-    },
-    { param: "damage.kinds", from: ["lose-unsynced", "torn", "flip", "truncate"], label: "damage" },
+  damage: z.discriminatedUnion(
+    "kind",
+    [
+      // Everything that was not synced is lost.
+      z.strictObject({ kind: z.literal("lose-unsynced") }),
+      // The last write is incomplete.
+      z.strictObject({ kind: z.literal("torn") }),
+      // So many bits are flipped. Default 1.
+      z.strictObject({ kind: z.literal("flip"), bits: BITS.schema.exactOptional() }),
+      // The last bytes of a file are lost.
+      z.strictObject({ kind: z.literal("truncate"), bytes: BYTES.schema }),
+    ],
+    `one of ${KINDS.among.join(", ")}`,
   ),
 };
 
@@ -48,6 +55,14 @@ export const DAMAGE: FaultDefinition<typeof damageFields> = {
     explainUnsupportedValue("damage", kind, damages, optionReasons?.[kind]),
   limitParams: ({ damages }) => ({ "damage.kinds": damages }),
   parseSubject: parseNodes,
+  words: {
+    "lose-unsynced": () => ({ damage: { kind: "lose-unsynced" } }),
+    torn: () => ({ damage: { kind: "torn" } }),
+    flip: (bits = "1") => ({ damage: { kind: "flip", bits: parseNumber(bits) } }),
+    truncate: (bytes) => ({ damage: { kind: "truncate", bytes: parseNumber(bytes) } }),
+  },
+  params: [KINDS, BITS, BYTES],
+  drawFields: (draws) => ({ damage: drawDamage(draws) }),
   halts: "down",
   place: (context) =>
     placeInFreeTime(context, (options, pick) =>
@@ -63,6 +78,12 @@ export const DAMAGE: FaultDefinition<typeof damageFields> = {
     }),
   describe: ({ damage }, nodes) => `SIGKILL ${nodes}, ${describeDamage(damage)}`,
 };
+
+function drawDamage(draws: Draws): Damage {
+  const kind = KINDS.draw(draws, "damage");
+  if (kind === "flip") return { kind, bits: BITS.draw(draws, "bits") };
+  return kind === "truncate" ? { kind, bytes: BYTES.draw(draws, "bytes") } : { kind };
+}
 
 function describeDamage(damage: Damage): string {
   if (damage.kind === "lose-unsynced") return "unsynced data lost";

@@ -1,5 +1,6 @@
 /** Makes the disk of nodes full, read-only, failing or slow. The evidence is the number of disk calls affected. */
 
+import * as z from "zod";
 import {
   explainUnsupportedValue,
   type FaultDefinition,
@@ -9,34 +10,36 @@ import {
   type PlacementContext,
 } from "../fault-definition.js";
 import { describeTargets, explainMissing, type InjectionContext } from "../inject/injection-context.js";
-import { choice, ms, optional, share, type Values, variants } from "../schedule/field.js";
+import { type Draws, numberParam, oneOf, shareParam, type Values, wordParam } from "../schedule/fault-params.js";
+import { parseNumber, parseTime } from "../schedule/statement-values.js";
 import { moveBeforeKills, placeOnRunningNodes } from "../schedule/placement.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, Target } from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
 
-const DRAWN_CALLS = { param: "disk.calls", from: ["write", "fsync"] } as const;
+const FAILURES = wordParam("disk.failures", ["full", "read-only", "errors", "slow"]);
+const CALLS = wordParam("disk.calls", ["write", "fsync"]);
+const RATE = shareParam("disk.rate", [0.2, 1]);
+const DELAY = numberParam("disk.time", [10, 500], { unit: "ms" });
 
 const fields = {
   who: NODES,
-  failure: variants(
-    {
-      /** Writes fail with ENOSPC. */
-      full: {},
-      /** Writes fail with EROFS. */
-      "read-only": {},
-      /** Calls fail with EIO. */
-      errors: {
-        on: choice("on", ["read", "write", "fsync"], DRAWN_CALLS),
-        /** Default 1. */
-        probability: optional(share("probability", { param: "disk.rate", from: [0.2, 1] })),
-      },
-      slow: {
-        on: choice("on", ["write", "fsync"], DRAWN_CALLS),
-        delayMs: ms("delay", { param: "disk.time", from: [10, 500] }),
-      },
-    },
-    { param: "disk.failures", from: ["full", "read-only", "errors", "slow"], label: "failure" },
+  failure: z.discriminatedUnion(
+    "kind",
+    [
+      // Writes fail with ENOSPC.
+      z.strictObject({ kind: z.literal("full") }),
+      // Writes fail with EROFS.
+      z.strictObject({ kind: z.literal("read-only") }),
+      // Calls fail with EIO, by default all of them.
+      z.strictObject({
+        kind: z.literal("errors"),
+        on: oneOf(["read", "write", "fsync"]),
+        probability: RATE.schema.exactOptional(),
+      }),
+      z.strictObject({ kind: z.literal("slow"), on: CALLS.schema, delayMs: DELAY.schema }),
+    ],
+    `one of ${FAILURES.among.join(", ")}`,
   ),
 };
 
@@ -57,6 +60,14 @@ export const DISK: FaultDefinition<typeof fields> = {
     "disk.failures": kinds.includes("disk") ? diskFailures : ["slow"],
   }),
   parseSubject: parseNodes,
+  words: {
+    full: () => ({ failure: { kind: "full" } }),
+    "read-only": () => ({ failure: { kind: "read-only" } }),
+    errors: (on, share = "1") => ({ failure: { kind: "errors", on, probability: parseNumber(share) } }),
+    slow: (on, delay) => ({ failure: { kind: "slow", on, delayMs: parseTime(delay) } }),
+  },
+  params: [FAILURES, CALLS, RATE, DELAY],
+  drawFields: (draws) => ({ failure: drawFailure(draws) }),
   // A disk error may stop its node, and a stopped node has no clock and needs no CPU.
   halts: "at-risk",
   isHalting: ({ failure }) => failure.kind !== "slow",
@@ -71,14 +82,20 @@ export const DISK: FaultDefinition<typeof fields> = {
   },
 };
 
+function drawFailure(draws: Draws): DiskFailure {
+  const kind = FAILURES.draw(draws, "failure");
+  if (kind === "errors") return { kind, on: CALLS.draw(draws, "on"), probability: RATE.draw(draws, "probability") };
+  return kind === "slow" ? { kind, on: CALLS.draw(draws, "on"), delayMs: DELAY.draw(draws, "delay") } : { kind };
+}
+
 /** A slow disk widens the time in which a kill loses a write that was acknowledged too early. */
 function placeDiskFaults(context: PlacementContext): readonly Placement[] {
   const { kinds, params } = context.options;
   // What is written survives a kill without a sync. Only a power failure needs slow syncs.
-  const calls = kinds.includes("damage") ? {} : { [DRAWN_CALLS.param]: ["write"] };
+  const calls = kinds.includes("damage") ? {} : { [CALLS.name]: ["write"] };
   return moveBeforeKills(context, placeOnRunningNodes(context), ({ pick }) => {
-    const failure = fields.failure.draw?.({ pick, params: { ...calls, ...params } });
-    return failure?.kind === "slow" && pick("kill") < BEFORE_KILL_SHARE ? { failure } : null;
+    const failure = drawFailure({ pick, params: { ...calls, ...params } });
+    return failure.kind === "slow" && pick("kill") < BEFORE_KILL_SHARE ? { failure } : null;
   });
 }
 

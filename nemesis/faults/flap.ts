@@ -1,19 +1,22 @@
 /** Faults that come and go while they last. */
 
-import { group, number, optional, rangeOf } from "../schedule/field.js";
+import * as z from "zod";
+import { type Draws, numberParam } from "../schedule/fault-params.js";
+import { parseTime } from "../schedule/statement-values.js";
+
+const TIME = numberParam("flap.time", [50, 500], { min: 1, unit: "ms" });
+const RATE = numberParam("flap.rate", [0, 0], { max: 1 });
+export const FLAP_PARAMS = [TIME, RATE];
+
+export const FLAP = z.strictObject({ onMs: TIME.schema, offMs: TIME.schema }, "{ onMs, offMs }");
 
 /** Alternates between active for `onMs` and inactive for `offMs`, starting active. Inactive when the fault ends. */
-export type Flap = { readonly onMs: number; readonly offMs: number };
+export type Flap = z.output<typeof FLAP>;
 
-const FLAP_TIME = { param: "flap.time", from: [50, 500] } as const;
-const FLAP_RATE = { param: "flap.rate", from: [0, 0] } as const;
-const times = group("flap", {
-  onMs: number("on", { min: 1, unit: "ms", drawn: FLAP_TIME }),
-  offMs: number("off", { min: 1, unit: "ms", drawn: FLAP_TIME }),
-});
+/** Parses the values of `flap=100ms/50ms`. */
+export const parseFlap = (on?: string, off?: string) => ({ flap: { onMs: parseTime(on), offMs: parseTime(off) } });
 
-export const FLAP = optional<Flap>({
-  ...times,
-  params: { ...times.params, [FLAP_RATE.param]: { limits: { max: 1 } } },
-  draw: (draws) => (draws.pick("flaps") < rangeOf(draws, FLAP_RATE)[0] ? times.draw(draws) : undefined),
-});
+export const drawFlap = (draws: Draws): { readonly flap?: Flap } =>
+  draws.pick("flaps") < RATE.rangeIn(draws.params)[0]
+    ? { flap: { onMs: TIME.draw(draws, "on"), offMs: TIME.draw(draws, "off") } }
+    : {};

@@ -5,31 +5,32 @@ import type { FaultLimits } from "../fault-support.js";
 import { haltNodes } from "../inject/halt-nodes.js";
 import { createDraw, type LabelledDraw, pickOne, shuffle } from "../schedule/draw.js";
 import { planWindows } from "../schedule/fault-windows.js";
-import { choice, type Drawn, type Field, optional } from "../schedule/field.js";
+import { wordParam } from "../schedule/fault-params.js";
 import { TARGET_SHARES, drawMinoritySize, listTargetedGroups } from "../schedule/placement.js";
 import type { ScheduleOptions } from "../schedule/schedule-options.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { NodeSelector } from "../system.js";
 
-const SIGNALS = ["SIGKILL", "SIGTERM"] as const;
-export type Signal = (typeof SIGNALS)[number];
-
 /** With SIGTERM the injector waits until the node has exited. */
-export const signalField = (drawn?: Drawn<readonly Signal[]>): Field<Signal> => ({
-  ...choice("signal", SIGNALS, drawn),
-  words: { signal: (text) => text.toUpperCase().replace(/^(?!SIG)/, "SIG") },
-});
+export const SIGNALS = wordParam("kill.signals", ["SIGKILL", "SIGTERM"], ["SIGKILL"]);
+export type Signal = (typeof SIGNALS.among)[number];
+
+/** Parses the value of `signal=term`. */
+export const parseSignal = (text = "") => ({ signal: text.toUpperCase().replace(/^(?!SIG)/, "SIG") });
 
 export const findSignalProblem = ({ signals }: FaultLimits, { signal }: { readonly signal?: Signal }): string | null =>
   signal === "SIGTERM" && signals?.includes(signal) === false ? "no way to terminate a node with SIGTERM" : null;
 
-const fields = { who: NODES, signal: optional(signalField({ param: "kill.signals", from: ["SIGKILL"] }), "SIGKILL") };
+const fields = { who: NODES, signal: SIGNALS.schema.exactOptional() };
 
 export const KILL: FaultDefinition<typeof fields> = {
   fields,
   findMissingCapability: needNodeMethods({ kill: "kill", start: "start" }),
   findUnsupportedOption: findSignalProblem,
   parseSubject: parseNodes,
+  words: { signal: parseSignal },
+  params: [SIGNALS],
+  drawFields: (draws) => (SIGNALS.draw(draws, "signal") === "SIGTERM" ? { signal: "SIGTERM" } : {}),
   endVerb: "start",
   halts: "down",
   place: ({ kind, options }) =>

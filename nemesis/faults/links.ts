@@ -1,18 +1,23 @@
 /** Slows down links or changes what they carry. The evidence are the counters of the links. */
 
+import * as z from "zod";
 import { explainUnsupportedValue, type FaultDefinition, formatShare } from "../fault-definition.js";
 import type { FaultLimits } from "../fault-support.js";
 import { breakLinks, type Count } from "../inject/break-links.js";
 import { unsupported } from "../inject/injection-context.js";
 import { interpolate } from "../schedule/draw.js";
-import { choice, type Field, type Fields, group, ms, number, optional, share, type Values } from "../schedule/field.js";
+import { MILLISECONDS, numberParam, shareParam, type Values, wordParam } from "../schedule/fault-params.js";
+import { parseNumber, parseTime } from "../schedule/statement-values.js";
 import { placeOnLinks } from "../schedule/placement.js";
 import { LINKS, parseLinks } from "../schedule/target-fields.js";
-import { CLIENTS, DISTRIBUTIONS, type LinkName, type Network, type PacketEffects } from "../system.js";
+import { CLIENTS, DISTRIBUTIONS, type LinkName, type Network } from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
 
-interface LinkFault<F extends Fields>
-  extends Pick<FaultDefinition<F>, "fields" | "findUnsupportedOption" | "limitParams" | "describe"> {
+interface LinkFault<F extends z.ZodRawShape>
+  extends Pick<
+    FaultDefinition<F>,
+    "fields" | "words" | "params" | "drawFields" | "findUnsupportedOption" | "limitParams" | "describe"
+  > {
   /** The method of the network that `apply` calls. */
   readonly method: keyof Network;
   /** Null removes the effect. */
@@ -20,7 +25,12 @@ interface LinkFault<F extends Fields>
   readonly counts: readonly Count[];
 }
 
-const defineLinkFault = <F extends Fields>({ method, apply, counts, ...rest }: LinkFault<F>): FaultDefinition<F> => ({
+const defineLinkFault = <F extends z.ZodRawShape>({
+  method,
+  apply,
+  counts,
+  ...rest
+}: LinkFault<F>): FaultDefinition<F> => ({
   ...rest,
   findMissingCapability: ({ network }) => {
     if (network === undefined) return "the system has no network to inject faults into";
@@ -60,21 +70,27 @@ const explainUnshapedClients = (
     ? `what ${CLIENTS} send cannot be delayed or limited here, only what they receive`
     : null;
 
-const latencyMs = ms("latency", { param: "delay.latency", from: [5, 200] });
+const LATENCY = numberParam("delay.latency", [5, 200], { unit: "ms" });
+const DISTRIBUTION = wordParam("delay.distributions", DISTRIBUTIONS, ["uniform"]);
 
 export const DELAY = defineLinkFault({
   fields: {
     links: LINKS,
-    latencyMs,
-    /** Drawn: at most half of the latency. */
-    jitterMs: optional({
-      ...ms("jitter"),
-      draw: (draws) => Math.floor((latencyMs.draw?.(draws) ?? 0) * interpolate(0, 0.5, draws.pick("jitter"))),
-    }),
-    distribution: optional(
-      choice("distribution", DISTRIBUTIONS, { param: "delay.distributions", from: ["uniform"] }),
-      "uniform",
-    ),
+    latencyMs: LATENCY.schema,
+    jitterMs: MILLISECONDS.exactOptional(),
+    distribution: DISTRIBUTION.schema.exactOptional(),
+  },
+  words: {
+    latency: (text) => ({ latencyMs: parseTime(text) }),
+    jitter: (text) => ({ jitterMs: parseTime(text) }),
+    distribution: (distribution) => ({ distribution }),
+  },
+  params: [LATENCY, DISTRIBUTION],
+  drawFields: (draws) => {
+    const latencyMs = LATENCY.draw(draws, "latency");
+    const jitterMs = Math.floor(latencyMs * interpolate(0, 0.5, draws.pick("jitter")));
+    const distribution = DISTRIBUTION.draw(draws, "distribution");
+    return { latencyMs, jitterMs, ...(distribution !== "uniform" && { distribution }) };
   },
   method: "delay",
   findUnsupportedOption: (limits, fault) =>
@@ -91,15 +107,13 @@ export const DELAY = defineLinkFault({
     `${links} delayed by ${latencyMs}${jitterMs === 0 ? "" : ` ± ${jitterMs}`} ms${distribution === "uniform" ? "" : ` (${distribution})`}`,
 });
 
+const BYTES = numberParam("bandwidth.bytes", [1_000, 100_000], { min: 1, unit: "bytes a second" });
+
 export const BANDWIDTH = defineLinkFault({
-  fields: {
-    links: LINKS,
-    bytesPerSecond: number("bytes", {
-      min: 1,
-      unit: "bytes a second",
-      drawn: { param: "bandwidth.bytes", from: [1_000, 100_000] },
-    }),
-  },
+  fields: { links: LINKS, bytesPerSecond: BYTES.schema },
+  words: { bytes: (text) => ({ bytesPerSecond: parseNumber(text) }) },
+  params: [BYTES],
+  drawFields: (draws) => ({ bytesPerSecond: BYTES.draw(draws, "bytes") }),
   method: "bandwidth",
   findUnsupportedOption: explainUnshapedClients,
   apply: (network, { from, to }, limit) => network.bandwidth?.(from, to, limit && limit.bytesPerSecond),
@@ -107,24 +121,32 @@ export const BANDWIDTH = defineLinkFault({
   describe: ({ bytesPerSecond }, links) => `${links} limited to ${formatNumber(bytesPerSecond)} bytes per second`,
 });
 
-const effects = {
-  loss: optional(share("loss", { param: "packet.loss", from: [0.05, 0.4] })),
-  duplicate: optional(share("duplicate", { param: "packet.duplicate", from: [0.05, 0.4] })),
-  reorder: optional(share("reorder", { param: "packet.reorder", from: [0.05, 0.4] })),
-};
+const LOSS = shareParam("packet.loss", [0.05, 0.4]);
+const DUPLICATE = shareParam("packet.duplicate", [0.05, 0.4]);
+const REORDER = shareParam("packet.reorder", [0.05, 0.4]);
 const EFFECTS = { loss: "lost", duplicate: "duplicated", reorder: "reordered" } as const;
 const EFFECT_NAMES = ["loss", "duplicate", "reorder"] as const;
 
-/** Each effect is a parameter of its own in scripts. */
-const effectsField: Field<PacketEffects> = {
-  ...group("effects", effects),
-  words: Object.assign({}, ...Object.values(effects).map(({ words }) => words)),
-  isCombined: true,
-};
-
 /** Needs links with message framing. */
 export const PACKET = defineLinkFault({
-  fields: { links: LINKS, effects: effectsField },
+  fields: {
+    links: LINKS,
+    effects: z
+      .strictObject(
+        { loss: LOSS.schema, duplicate: DUPLICATE.schema, reorder: REORDER.schema },
+        "{ loss, duplicate, reorder }",
+      )
+      .partial(),
+  },
+  words: Object.fromEntries(EFFECT_NAMES.map((name) => [name, (text) => ({ effects: { [name]: parseNumber(text) } })])),
+  params: [LOSS, DUPLICATE, REORDER],
+  drawFields: (draws) => ({
+    effects: {
+      loss: LOSS.draw(draws, "loss"),
+      duplicate: DUPLICATE.draw(draws, "duplicate"),
+      reorder: REORDER.draw(draws, "reorder"),
+    },
+  }),
   method: "packet",
   findUnsupportedOption: ({ packetEffects }, { effects }) => {
     const wanted = EFFECT_NAMES.filter((effect) => (effects[effect] ?? 0) > 0);

@@ -2,7 +2,7 @@
 
 import type { FaultDefinition } from "../fault-definition.js";
 import { describeTargets, type InjectionContext } from "../inject/injection-context.js";
-import type { Values } from "../schedule/field.js";
+import type { Values } from "../schedule/fault-params.js";
 import { placeOnRunningNodes } from "../schedule/placement.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, System } from "../system.js";

@@ -3,7 +3,7 @@
 import type { FaultDefinition } from "../fault-definition.js";
 import { type InjectionContext, nameChange, unsupported } from "../inject/injection-context.js";
 import { drawOneNode, placeInFreeTime } from "../schedule/placement.js";
-import { NEW_NODES, NODES, parseNodes } from "../schedule/target-fields.js";
+import { listOf, NAME, NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, NodeName, NodeSelector, System } from "../system.js";
 
 const findMissingCapability = (system: System): string | null =>
@@ -21,7 +21,7 @@ export const REMOVE: FaultDefinition<typeof removeFields> = {
   describe: (_, nodes) => `${nodes} removed from the cluster`,
 };
 
-const addFields = { who: NEW_NODES };
+const addFields = { who: listOf(NAME) };
 
 /** Not drawn, because the node to add is not one of the nodes of the run. */
 export const ADD: FaultDefinition<typeof addFields> = {

@@ -3,13 +3,15 @@
  * unless the nodes had another way to each other.
  */
 
+import * as z from "zod";
 import type { FaultDefinition, HaltedPeriod, PlacementContext, StatementOptions } from "../fault-definition.js";
 import { describeLimits } from "../fault-support.js";
 import { breakLinks } from "../inject/break-links.js";
 import { type InjectionContext, unsupported } from "../inject/injection-context.js";
 import { createDraw, interpolateInteger, type LabelledDraw, pickOne, shuffle } from "../schedule/draw.js";
 import { type FaultWindow, findLongest, subtractWindows } from "../schedule/fault-windows.js";
-import { choice, type Field, optional, readList, StatementError, type Values } from "../schedule/field.js";
+import { oneOf, type Values, wordParam } from "../schedule/fault-params.js";
+import { StatementError } from "../schedule/statement-values.js";
 import {
   aimAtTraffic,
   completeGrudge,
@@ -23,7 +25,7 @@ import {
 } from "../schedule/grudge.js";
 import { planPartitionWindows } from "../schedule/partition-windows.js";
 import { findShapeProblems, listUsableShapes, type ScheduleOptions } from "../schedule/schedule-options.js";
-import { areClients, parseLinks, parseNames, readEndpoint } from "../schedule/target-fields.js";
+import { areClients, ENDPOINT, listOf, parseLinks, parseNames } from "../schedule/target-fields.js";
 import {
   CLIENTS,
   CUT_MODES,
@@ -33,36 +35,26 @@ import {
   type LinkName,
   type NodeName,
 } from "../system.js";
-import { isObject } from "../../checker/base/json.js";
 import { formatList } from "../../checker/base/text.js";
-import { FLAP } from "./flap.js";
+import { drawFlap, FLAP, FLAP_PARAMS, parseFlap } from "./flap.js";
 
-const GRUDGE: Field<Grudge | "isolate-leader"> = {
-  read: (json, at, reader) => {
-    if (json === "isolate-leader") return json;
-    if (!isObject(json)) return reader.reject(at, json, `"isolate-leader" or { receiver: [sender, ...] }`);
-    const entries = Object.entries(json).map(([receiver, list]) => {
-      const place = `${at}.${receiver}`;
-      const name = readEndpoint(receiver, place, reader);
-      const senders = readList(list, place, reader, (sender, where) => readEndpoint(sender, where, reader));
-      if (senders?.includes(receiver) === true) reader.report(place, "a node always hears itself");
-      for (const sender of senders ?? [])
-        if (sender !== receiver && areClients(sender, receiver))
-          reader.report(place, `${sender} has no link to ${receiver}`);
-      return name === null || senders === null ? null : ([name, senders] as const);
-    });
-    if (entries.length === 0) reader.report(at, "cuts nothing");
-    const valid = entries.filter((entry) => entry !== null);
-    return valid.length === entries.length ? Object.fromEntries(valid) : null;
-  },
-};
+const GRUDGE: z.ZodType<Grudge> = z.record(ENDPOINT, listOf(ENDPOINT)).superRefine((grudge, context) => {
+  const links = listCutLinks(grudge);
+  if (links.length === 0) context.addIssue("cuts nothing");
+  for (const { from, to } of links) {
+    const message = from === to ? "a node always hears itself" : `${from} has no link to ${to}`;
+    if (from === to || areClients(from, to)) context.addIssue({ code: "custom", path: [to], message });
+  }
+});
+
+const MODES = wordParam("partition.modes", CUT_MODES, ["drop"]);
 
 const fields = {
   /** Drawn partitions have one of the shapes; hand-written ones may be "by-hand". */
-  shape: choice("shape", [...PARTITION_SHAPES, "by-hand"]),
-  grudge: GRUDGE,
-  mode: optional(choice("mode", CUT_MODES, { param: "partition.modes", from: ["drop"] }), "drop"),
-  flap: FLAP,
+  shape: oneOf([...PARTITION_SHAPES, "by-hand"]),
+  grudge: z.union([z.literal("isolate-leader"), GRUDGE], '"isolate-leader" or { receiver: [sender, ...] }'),
+  mode: MODES.schema.exactOptional(),
+  flap: FLAP.exactOptional(),
 };
 type PartitionSubject = Pick<Values<typeof fields>, "shape" | "grudge">;
 
@@ -84,6 +76,9 @@ export const PARTITION: FaultDefinition<typeof fields> = {
       grudge: createGrudge(parseLinks(subject, options).links),
     }),
   },
+  words: { mode: (mode) => ({ mode }), flap: parseFlap },
+  params: [MODES, ...FLAP_PARAMS],
+  drawFields: (draws) => ({ ...(MODES.draw(draws, "mode") === "reset" && { mode: "reset" }), ...drawFlap(draws) }),
   findPlacementProblems: findShapeProblems,
   place: placePartitions,
   aimAtClient: (client, nodes, pick) => ({ shape: "by-hand", grudge: drawClientGrudge(client, nodes, pick) }),

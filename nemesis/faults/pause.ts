@@ -15,14 +15,17 @@ import { wouldHidePartition } from "../schedule/partition-windows.js";
 import { TARGET_SHARES, drawMinoritySize, listTargetedGroups } from "../schedule/placement.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { NodeSelector } from "../system.js";
-import { FLAP } from "./flap.js";
+import { drawFlap, FLAP, FLAP_PARAMS, parseFlap } from "./flap.js";
 
-const fields = { who: NODES, flap: FLAP };
+const fields = { who: NODES, flap: FLAP.exactOptional() };
 
 export const PAUSE: FaultDefinition<typeof fields> = {
   fields,
   findMissingCapability: needNodeMethods({ pause: "pause", resume: "resume" }),
   parseSubject: parseNodes,
+  words: { flap: parseFlap },
+  params: FLAP_PARAMS,
+  drawFields: drawFlap,
   endVerb: "resume",
   halts: "paused",
   place: placePauses,

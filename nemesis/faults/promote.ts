@@ -4,7 +4,7 @@ import type { FaultDefinition } from "../fault-definition.js";
 import { type InjectionContext, unsupported } from "../inject/injection-context.js";
 import { createDraw, shuffle } from "../schedule/draw.js";
 import { planWindows } from "../schedule/fault-windows.js";
-import type { Values } from "../schedule/field.js";
+import type { Values } from "../schedule/fault-params.js";
 import { NODE_LIST, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, NodeName, System } from "../system.js";
 import { poll } from "../timeout.js";

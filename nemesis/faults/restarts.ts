@@ -5,18 +5,20 @@ import { explainUnusable, joinParts, proveStates } from "../inject/halt-nodes.js
 import { type Begin, describeTargets, type InjectionContext, waitForAll } from "../inject/injection-context.js";
 import { type ObservedState, waitForState } from "../inject/node-fault.js";
 import { shuffle } from "../schedule/draw.js";
-import { ms, optional, type Values } from "../schedule/field.js";
+import { MILLISECONDS, numberParam, type Values } from "../schedule/fault-params.js";
+import { parseTime } from "../schedule/statement-values.js";
 import { drawOneNode, placeInFreeTime } from "../schedule/placement.js";
 import { NODE_LIST, NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, Target } from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
-import { findSignalProblem, signalField } from "./kill.js";
+import { findSignalProblem, parseSignal, SIGNALS } from "./kill.js";
 
-const crashFields = {
-  who: NODES,
-  upMs: ms("up", { param: "crash-loop.up", from: [50, 500] }),
-  downMs: ms("down", { param: "crash-loop.down", from: [50, 500] }),
-};
+const UP = numberParam("crash-loop.up", [50, 500], { unit: "ms" });
+const DOWN = numberParam("crash-loop.down", [50, 500], { unit: "ms" });
+
+const crashFields = { who: NODES, upMs: UP.schema, downMs: DOWN.schema };
+
+const parseDowntime = (text: string) => ({ downMs: parseTime(text) });
 
 /**
  * Kills the node, restarts it after `downMs`, kills it again `upMs` after it is ready, and so on. Restarted at the end.
@@ -25,6 +27,9 @@ export const CRASH_LOOP: FaultDefinition<typeof crashFields> = {
   fields: crashFields,
   findMissingCapability: needNodeMethods({ kill: "kill", start: "start" }),
   parseSubject: parseNodes,
+  words: { up: (text) => ({ upMs: parseTime(text) }), down: parseDowntime },
+  params: [UP, DOWN],
+  drawFields: (draws) => ({ upMs: UP.draw(draws, "up"), downMs: DOWN.draw(draws, "down") }),
   halts: "down",
   place: (context) => placeInFreeTime(context, (options, pick) => ({ who: drawOneNode(options, pick) })),
   inject: injectCrashLoop,
@@ -80,7 +85,12 @@ async function injectCrashLoop(
   };
 }
 
-const rollingFields = { who: NODE_LIST, downMs: ms("down"), gapMs: ms("gap"), signal: optional(signalField()) };
+const rollingFields = {
+  who: NODE_LIST,
+  downMs: MILLISECONDS,
+  gapMs: MILLISECONDS,
+  signal: SIGNALS.schema.exactOptional(),
+};
 
 /** Minimum time per node of a rolling restart: down, starting, and up for a moment. */
 const TURN_MS = 700;
@@ -91,6 +101,7 @@ export const ROLLING: FaultDefinition<typeof rollingFields> = {
   findMissingCapability: needNodeMethods({ kill: "kill", start: "start" }),
   findUnsupportedOption: (limits, { signal = "SIGTERM" }) => findSignalProblem(limits, { signal }),
   parseSubject: parseNodes,
+  words: { down: parseDowntime, gap: (text) => ({ gapMs: parseTime(text) }), signal: parseSignal },
   halts: "down",
   place: (context) =>
     placeInFreeTime(context, ({ nodes }, pick, { forMs }) => {

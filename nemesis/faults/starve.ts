@@ -2,26 +2,23 @@
 
 import { type FaultDefinition, formatShare, needNodeMethods } from "../fault-definition.js";
 import { describeTargets, explainMissing, type InjectionContext } from "../inject/injection-context.js";
-import { choice, number, optional, type Values } from "../schedule/field.js";
+import { numberParam, oneOf, type Values } from "../schedule/fault-params.js";
+import { parseNumber } from "../schedule/statement-values.js";
 import { placeOnRunningNodes } from "../schedule/placement.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import { type CpuLimit, type InjectionResult, THROTTLE_METHODS } from "../system.js";
 
-const fields = {
-  who: NODES,
-  cpuShare: number("share", {
-    min: 0.001,
-    max: 0.999,
-    digits: 3,
-    drawn: { param: "starve.share", from: [0.02, 0.3] },
-  }),
-  by: optional(choice("by", THROTTLE_METHODS)),
-};
+const SHARE = numberParam("starve.share", [0.02, 0.3], { min: 0.001, max: 0.999, digits: 3 });
+
+const fields = { who: NODES, cpuShare: SHARE.schema, by: oneOf(THROTTLE_METHODS).exactOptional() };
 
 export const STARVE: FaultDefinition<typeof fields> = {
   fields,
   findMissingCapability: needNodeMethods({ starve: "limit the CPU time of" }),
   parseSubject: parseNodes,
+  words: { share: (text) => ({ cpuShare: parseNumber(text) }), by: (by) => ({ by }) },
+  params: [SHARE],
+  drawFields: (draws) => ({ cpuShare: SHARE.draw(draws, "share") }),
   place: placeOnRunningNodes,
   inject: limitCpu,
   describe: ({ cpuShare, by = "stop" }, nodes) => `${nodes} limited to ${formatShare(cpuShare)} of a CPU (by ${by})`,

@@ -2,7 +2,7 @@
 
 import { BUILT_IN_KINDS, definitionOf, FAULT_KINDS, type FaultKind, listClients, type TimedFault } from "../fault.js";
 import { describeLimits, type FaultSupport } from "../fault-support.js";
-import type { FaultParams } from "../schedule/field.js";
+import type { FaultParams } from "../schedule/fault-params.js";
 import type { System } from "../system.js";
 
 /** The faults that a running system supports. */

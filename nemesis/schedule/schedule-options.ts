@@ -2,7 +2,7 @@
 
 import type { BuiltInKind, FaultKind } from "../fault.js";
 import type { NodeName } from "../system.js";
-import type { FaultParams } from "./field.js";
+import type { FaultParams } from "./fault-params.js";
 import { NODES_MIN, type PartitionShape } from "./grudge.js";
 
 /** See fault-windows.ts for their meaning. */

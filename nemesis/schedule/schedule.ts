@@ -17,7 +17,6 @@ import {
 } from "../fault.js";
 import { type HaltedPeriod, HALTS } from "../fault-definition.js";
 import { pickOne } from "./draw.js";
-import { drawFields } from "./field.js";
 import { limitWriteWait } from "./placement.js";
 import { findClientShare, hasDatacenters, listScheduledKinds, type ScheduleOptions } from "./schedule-options.js";
 
@@ -74,10 +73,9 @@ function drawFaults(options: ScheduleOptions): readonly DrawnFault[] {
       const client =
         pick("client") < findClientShare(kind, options) && pickOne(options.clients!.names, pick("client/who"));
       const fields = (client && definition.aimAtClient?.(client, options.nodes, pick)) || placed.fields;
-      const open = Object.fromEntries(Object.entries(definition.fields).filter(([name]) => !(name in fields)));
-      const rest = drawFields(open, { pick, params: options.params ?? {} });
+      const rest = definition.drawFields?.({ pick, params: options.params ?? {} });
       // Together, these are all fields of the kind.
-      const fault = { f: kind, ...fields, ...rest } as Fault;
+      const fault = { f: kind, ...fields, ...rest, ...fields } as Fault;
       const followsWrite = halt === "down" && options.hasWrites === true && pick("after") < afterWriteShare;
       const after = options.after ?? (followsWrite ? "write" : undefined);
       // There may be no write, and the next fault must find the node running.

@@ -2,14 +2,15 @@
  * Parses the statements of a script, such as `kill leader`, `partition n1 | n2,n3` or `delay n1 <> n2 latency=50ms`.
  * Pure.
  *
- * The result is JSON; `readFault` checks whether it is a valid fault.
+ * The result is JSON; the schema `FAULT` checks whether it is a valid fault.
  */
 
+import { isObject } from "../../checker/base/json.js";
 import { definitionOf, FAULT_KINDS } from "../fault.js";
 import type { StatementOptions } from "../fault-definition.js";
-import { type Fields, StatementError } from "./field.js";
+import { StatementError } from "./statement-values.js";
 
-/** JSON for `readFault`, or what is wrong with the statement. */
+/** The fault as JSON, or what is wrong with the statement. */
 export type ParsedStatement = { readonly fault: object } | { readonly problem: string };
 
 /** Every first word of a statement that begins a fault. */
@@ -26,7 +27,7 @@ export function parseFault(verb: string, rest: string, options: StatementOptions
   if (statement === undefined)
     return { problem: `unknown fault "${verb}" (expected one of ${[...VERBS.keys(), "heal"].join(", ")})` };
   const { kind, parse } = statement;
-  const parameters = listParameters(definitionOf(kind).fields);
+  const parameters = new Map(Object.entries(definitionOf(kind).words ?? {}));
   const words = rest.split(/\s+/).filter((word) => word !== "");
   const first = words.findIndex((word) => word.includes("=") || parameters.has(word));
   const count = first < 0 ? words.length : first;
@@ -39,39 +40,31 @@ export function parseFault(verb: string, rest: string, options: StatementOptions
   }
 }
 
-interface Parameter {
-  /** The field that the parameter sets, completely or in part. */
-  readonly field: string;
-  readonly isPart: boolean;
-  readonly parse: (text: string) => unknown;
-}
+type ParseParameter = (...texts: string[]) => object;
 
-const listParameters = (fields: Fields): ReadonlyMap<string, Parameter> =>
-  new Map(
-    Object.entries(fields).flatMap(([field, { words = {}, isCombined = false }]) =>
-      Object.entries(words).map(([word, parse]) => [word, { field, isPart: isCombined, parse }]),
-    ),
-  );
-
-function parseParameters(words: readonly string[], parameters: ReadonlyMap<string, Parameter>): object {
+function parseParameters(words: readonly string[], parameters: ReadonlyMap<string, ParseParameter>): object {
   const json: Record<string, unknown> = {};
   for (const word of words) {
     const [name = "", ...value] = word.split("=");
-    const parameter = parameters.get(name);
-    if (parameter === undefined)
+    const parse = parameters.get(name);
+    if (parse === undefined)
       throw new StatementError(
         `unknown parameter "${name}" (expected ${parameters.size === 0 ? "none" : [...parameters.keys()].join(", ")})`,
       );
-    const { field, isPart, parse } = parameter;
-    if (!isPart && field in json) throw new StatementError(`${word}: the ${field} is given already`);
-    const parsed = parseValue(word, () => parse(value.join("=")));
-    json[field] = isPart ? Object.assign({}, json[field], { [name]: parsed }) : parsed;
+    const texts = value.length === 0 ? [] : value.join("=").split("/");
+    for (const [field, parsed] of Object.entries(parseValue(word, () => parse(...texts)))) {
+      // Several parameters may each set a part of one object, as `loss` and `reorder` do.
+      const before = json[field];
+      const isPart = isObject(before) && Object.keys(parsed).every((part) => !(part in before));
+      if (field in json && !isPart) throw new StatementError(`${word}: the ${field} is given already`);
+      json[field] = isPart ? { ...before, ...parsed } : parsed;
+    }
   }
   return json;
 }
 
 /** Adds the parameter to the message of an error. */
-function parseValue(word: string, parse: () => unknown): unknown {
+function parseValue(word: string, parse: () => object): object {
   try {
     return parse();
   } catch (error) {

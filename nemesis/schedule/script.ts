@@ -10,13 +10,20 @@
  */
 
 import { isMap, isNode, isScalar, isSeq, LineCounter, type Node } from "yaml";
-import { definitionOf, type Fault, type FaultKind, FAULT_KINDS, type TimedFault } from "../fault.js";
+import { definitionOf, type FaultKind, FAULT_KINDS, type TimedFault } from "../fault.js";
 import { isClient, type NodeName } from "../system.js";
-import { JsonReader, parseMs } from "./field.js";
+import { parseMs } from "./statement-values.js";
 import { parseYaml } from "./parse-yaml.js";
 import { TRIGGERS } from "./schedule-options.js";
 import { parseFault } from "./script-parser.js";
-import { assignIds, readFault, readTimedFault, findDuplicates, type UnnumberedFault } from "./validate-schedule.js";
+import {
+  assignIds,
+  describeFault,
+  describeTimedFault,
+  findDuplicates,
+  type UnnumberedFault,
+  validate,
+} from "./validate-schedule.js";
 import { errorMessage } from "../../checker/base/text.js";
 
 export interface ScriptOptions {
@@ -71,16 +78,16 @@ function readYaml(text: string, reader: ScriptReader): void {
   for (const item of list.items) {
     const line = lineOf(item);
     if (isScalar(item) && typeof item.value === "string") reader.readStatements(item.value, line);
-    else if (isMap(item)) reader.readFields(item.toJSON(), line, (at) => lineOf(nodeAt(item, at)));
+    else if (isMap(item)) reader.readFields(item.toJSON(), line, (path) => lineOf(nodeAt(item, path)));
     else reader.report(line, 'expected "at 2s kill leader", or { at: 2s, kill: leader }');
   }
 }
 
-/** The innermost node that exists on the path `item.fault.who[0]`. */
-function nodeAt(item: Node, at: string): unknown {
+/** The innermost node that exists on the path. */
+function nodeAt(item: Node, path: readonly PropertyKey[]): unknown {
   let node: unknown = item;
-  for (const name of at.split(/[.[\]]+/).slice(1)) {
-    const inner: unknown = isMap(node) ? node.get(name, true) : isSeq(node) ? node.get(Number(name), true) : undefined;
+  for (const name of path) {
+    const inner: unknown = isMap(node) || isSeq(node) ? node.get(name, true) : undefined;
     if (!isNode(inner)) return node;
     node = inner;
   }
@@ -119,13 +126,11 @@ class ScriptReader {
   }
 
   /** Reads { at, for, after, kill: leader } or { id, atMs, forMs, fault }. */
-  readFields(json: unknown, line: number, lineAt: (at: string) => number): void {
+  readFields(json: unknown, line: number, lineAt: (path: readonly PropertyKey[]) => number): void {
     const fields = json as { readonly [name: string]: unknown };
     if ("atMs" in fields || "fault" in fields) {
-      const reader = new JsonReader(this.#options.nodes);
-      const read = readTimedFault(json, "fault", reader);
-      for (const { at, text } of reader.problems)
-        this.report(lineAt(at), `${at.replace(/^fault\.?/, "") || "fault"}: ${text}`);
+      const { value: read, problems } = validate(describeTimedFault(this.#options.nodes), json);
+      for (const { path, text } of problems) this.report(lineAt(path), text);
       if (read !== null) this.#addFault(read, read.atMs + read.forMs, line);
       return;
     }
@@ -160,20 +165,14 @@ class ScriptReader {
       this.report(line, parsed.problem);
       return;
     }
-    const fault = this.#validate(parsed.fault, line);
+    const { value: fault, problems } = validate(describeFault(this.#options.nodes), parsed.fault);
+    for (const problem of problems) this.report(line, problem.text);
     if (fault === null) return;
     const after = TRIGGERS.find((trigger) => trigger === waits?.toLowerCase());
     if (waits !== undefined && after === undefined)
       this.report(line, `unknown event "${waits}" (expected after ${TRIGGERS.join(" or after ")})`);
     const lastsMs = forMs ?? (definitionOf(fault.f).isPermanent === true ? 0 : null);
     this.#addFault({ atMs, forMs: 0, ...(after && { after }), fault }, lastsMs === null ? null : atMs + lastsMs, line);
-  }
-
-  #validate(json: object, line: number): Fault | null {
-    const reader = new JsonReader(this.#options.nodes);
-    const fault = readFault(json, "fault", reader);
-    for (const { at, text } of reader.problems) this.report(line, `${at.replace(/^fault\.?/, "") || "fault"}: ${text}`);
-    return reader.problems.length > 0 ? null : fault;
   }
 
   #addFault(fault: UnnumberedFault, endMs: number | null, line: number): void {

@@ -1,53 +1,45 @@
-/** The nodes and links that a fault affects: how they are read from JSON and from the statements of a script. Pure. */
+/** The nodes and links that a fault affects: their schemas, and how the statements of a script name them. Pure. */
 
+import * as z from "zod";
 import { majorityOf } from "../../checker/base/quorum.js";
 import { createDraw, interpolateInteger, shuffle } from "./draw.js";
-import { type Field, type JsonReader, readList, StatementError } from "./field.js";
+import { StatementError } from "./statement-values.js";
 import { minorityOf } from "./grudge.js";
 import type { StatementOptions } from "../fault-definition.js";
-import { CLIENTS, isClient, type LinkName, NODE_NAME, type NodeName, type NodeSelector } from "../system.js";
-import { isObject } from "../../checker/base/json.js";
+import {
+  CLIENT_NAME,
+  CLIENTS,
+  isClient,
+  type LinkName,
+  NODE_NAME,
+  type NodeName,
+  type NodeSelector,
+} from "../system.js";
 
-/** Reads the name of any node, also of one that does not exist yet. */
-const readName = (json: unknown, at: string, reader: JsonReader): NodeName | null =>
-  typeof json === "string" && NODE_NAME.test(json) ? json : reader.reject(at, json, "a node name");
+export const NAME = z.string("a name").regex(NODE_NAME, "a name");
 
-/** Also reads a single client. Whether a fault can hit one is for the system to say. */
-function readNode(json: unknown, at: string, reader: JsonReader): NodeName | null {
-  const { nodes } = reader;
-  if (isClient(json)) return json;
-  return nodes === null || nodes.some((node) => node === json)
-    ? readName(json, at, reader)
-    : reader.reject(at, json, `one of ${nodes.join(", ")}`);
-}
+/** The name of a node, or of a single client. Whether a fault can hit one is for the system to say. */
+export const ENDPOINT = z
+  .string("a node name")
+  .regex(new RegExp(`${NODE_NAME.source}|${CLIENT_NAME.source}`), "a node name");
 
-/** Reads the name of a node or CLIENTS. */
-export const readEndpoint = (json: unknown, at: string, reader: JsonReader): NodeName | null =>
-  json === CLIENTS ? json : readNode(json, at, reader);
+export const listOf = <Item>(item: z.ZodType<Item>) =>
+  z
+    .array(item, "a non-empty list")
+    .min(1, "a non-empty list")
+    .refine((items) => new Set(items.map((one) => JSON.stringify(one))).size === items.length, "duplicate entry")
+    .readonly();
 
-export const NODE_LIST: Field<readonly NodeName[]> = {
-  read: (json, at, reader) => readList(json, at, reader, (name, place) => readNode(name, place, reader)),
-};
+export const NODE_LIST = listOf(ENDPOINT.refine((name) => name !== CLIENTS, `${CLIENTS} is not a node`));
 
-export const NEW_NODES: Field<readonly NodeName[]> = {
-  read: (json, at, reader) => readList(json, at, reader, (name, place) => readName(name, place, reader)),
-};
+export const NODES = z.union([z.literal("leader"), NODE_LIST], '"leader" or a list of nodes');
 
-export const NODES: Field<NodeSelector> = {
-  read: (json, at, reader) => (json === "leader" ? json : NODE_LIST.read(json, at, reader)),
-};
-
-export const LINKS: Field<readonly LinkName[]> = {
-  read: (json, at, reader) => readList(json, at, reader, (link, place) => readLink(link, place, reader)),
-};
-
-function readLink(json: unknown, at: string, reader: JsonReader): LinkName | null {
-  if (!isObject(json)) return reader.reject(at, json, "{ from, to }");
-  const [from, to] = [readEndpoint(json["from"], `${at}.from`, reader), readEndpoint(json["to"], `${at}.to`, reader)];
-  if (from !== null && from === to) reader.report(at, `"${from}" has no link to itself`);
-  else if (from !== null && to !== null && areClients(from, to)) reader.report(at, `${from} has no link to ${to}`);
-  return from === null || to === null ? null : { from, to };
-}
+export const LINKS = listOf<LinkName>(
+  z.strictObject({ from: ENDPOINT, to: ENDPOINT }, "{ from, to }").superRefine(({ from, to }, context) => {
+    if (from === to) context.addIssue(`"${from}" has no link to itself`);
+    else if (areClients(from, to)) context.addIssue(`${from} has no link to ${to}`);
+  }),
+);
 
 /** Clients have no links to each other. */
 export const areClients = (...ends: readonly string[]): boolean =>

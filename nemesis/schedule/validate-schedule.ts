@@ -1,10 +1,12 @@
 /** Validates a saved schedule: untrusted JSON -> faults, or every problem with its location. */
 
-import { definitionOf, type Fault, FAULT_KINDS, type TimedFault } from "../fault.js";
+import * as z from "zod";
 import { isObject } from "../../checker/base/json.js";
-import { choice, type Field, JsonReader, ms, optional, readFields } from "./field.js";
+import { definitionOf, type Fault, FAULT_KINDS, type TimedFault } from "../fault.js";
+import { MILLISECONDS, oneOf } from "./fault-params.js";
 import { TRIGGERS } from "./schedule-options.js";
 import type { Schedule } from "./schedule.js";
+import { areClients } from "./target-fields.js";
 
 /**
  * Accepts a list of faults, or an object with a list `faults` (as in `faults.json`). Missing ids become f1, f2, ... in
@@ -14,13 +16,14 @@ export function validateSchedule(json: unknown, nodes?: readonly string[]): Sche
   const list = isObject(json) ? json["faults"] : json;
   if (!Array.isArray(list))
     return { ok: false, problems: ["invalid schedule (expected a list of faults, or { faults: [...] })"] };
-  const reader = new JsonReader(nodes ?? null);
-  const read = list.map((item: unknown, i) => readTimedFault(item, `faults[${i}]`, reader));
-  const named = assignIds(read.filter((fault) => fault !== null));
-  for (const id of findDuplicates(named.map(({ id }) => id))) reader.report("id", `duplicate id "${id}"`);
-  return reader.problems.length > 0
-    ? { ok: false, problems: reader.problems.map(({ at, text }) => `${at}: ${text}`) }
-    : { ok: true, faults: named };
+  const schema = describeTimedFault(nodes);
+  const read = list.map((item: unknown, i) => validate(schema, item, ["faults", i]));
+  const faults = assignIds(read.flatMap(({ value }) => value ?? []));
+  const problems = [
+    ...read.flatMap((one) => one.problems.map(({ text }) => text)),
+    ...[...findDuplicates(faults.map(({ id }) => id))].map((id) => `id: duplicate id "${id}"`),
+  ];
+  return problems.length > 0 ? { ok: false, problems } : { ok: true, faults };
 }
 
 export type UnnumberedFault = Omit<TimedFault, "id"> & { readonly id?: string };
@@ -34,32 +37,74 @@ export function findDuplicates(names: readonly string[]): ReadonlySet<string> {
   return new Set(names.filter((name) => seen.size === seen.add(name).size));
 }
 
-const FAULT: Field<Fault> = {
-  read: (json, at, reader) => {
-    if (!isObject(json)) return reader.reject(at, json, "an object");
-    const { f, ...rest } = json;
-    const kind = FAULT_KINDS.find((one) => one === f);
-    if (kind === undefined) return reader.reject(`${at}.f`, f, `one of ${FAULT_KINDS.join(", ")}`);
-    const fields = readFields(definitionOf(kind).fields, rest, at, reader);
-    return fields === null ? null : ({ f: kind, ...fields } as Fault); // the fields are those of the kind
-  },
-};
+const [FIRST_KIND, ...OTHER_KINDS] = FAULT_KINDS.map((kind) =>
+  z.strictObject({ f: z.literal(kind), ...definitionOf(kind).fields }),
+);
 
-const ID: Field<string> = {
-  read: (json, at, reader) => (typeof json === "string" && json !== "" ? json : reader.reject(at, json, "a name")),
-};
+/** A fault on any nodes. The type `Fault` is inferred from the same fields. */
+export const FAULT = z.discriminatedUnion(
+  "f",
+  [FIRST_KIND!, ...OTHER_KINDS],
+  `one of ${FAULT_KINDS.join(", ")}`,
+) as unknown as z.ZodType<Fault>;
 
-const TIMED_FAULT = {
-  id: optional(ID),
-  atMs: ms("at"),
-  forMs: ms("for"),
-  after: optional(choice("after", TRIGGERS)),
-  withinMs: optional(ms("within")),
-  fault: FAULT,
-};
+/** The schema of a fault that names only these nodes, or any nodes if there is no list. */
+export const describeFault = (nodes?: readonly string[]): z.ZodType<Fault> =>
+  FAULT.superRefine((fault, context) => {
+    if (nodes === undefined || fault.f === "add") return;
+    for (const [input, ...path] of listNames(fault))
+      if (!nodes.includes(input) && !areClients(input))
+        context.addIssue({ code: "invalid_value", values: [], input, path, message: `one of ${nodes.join(", ")}` });
+  });
 
-export const readTimedFault = (json: unknown, at: string, reader: JsonReader): UnnumberedFault | null =>
-  isObject(json) ? readFields(TIMED_FAULT, json, at, reader) : reader.reject(at, json, "an object");
+export const describeTimedFault = (nodes?: readonly string[]): z.ZodType<UnnumberedFault> =>
+  z.strictObject(
+    {
+      id: z.string("a name").min(1, "a name").exactOptional(),
+      atMs: MILLISECONDS,
+      forMs: MILLISECONDS,
+      after: oneOf(TRIGGERS).exactOptional(),
+      withinMs: MILLISECONDS.exactOptional(),
+      fault: describeFault(nodes),
+    },
+    "an object",
+  );
 
-/** Reads the `fault` field of a saved fault. */
-export const readFault = FAULT.read;
+type Path = readonly PropertyKey[];
+
+/** Each name of a node or client in a fault, followed by the path of its field. */
+function listNames(fault: Fault): readonly (readonly [name: string, ...path: Path])[] {
+  if ("who" in fault) return fault.who === "leader" ? [] : fault.who.map((name, i) => [name, "who", i]);
+  if ("links" in fault)
+    return fault.links.flatMap((link, i) =>
+      (["from", "to"] as const).map((end) => [link[end], "links", i, end] as const),
+    );
+  if (fault.grudge === "isolate-leader") return [];
+  return Object.entries(fault.grudge).flatMap(([receiver, senders]) =>
+    [receiver, ...senders].map((name) => [name, "grudge", receiver] as const),
+  );
+}
+
+interface Validated<T> {
+  /** Null if there are problems. */
+  readonly value: T | null;
+  /** Each text begins with its path, such as `faults[3].fault.who[0]`. */
+  readonly problems: readonly { readonly path: Path; readonly text: string }[];
+}
+
+/** `base`: the path of the value in its file. */
+export function validate<T>(schema: z.ZodType<T>, json: unknown, base: Path = []): Validated<T> {
+  const { data, error } = schema.safeParse(json);
+  const problems = (error?.issues ?? []).flatMap((issue) => {
+    const found = issue.path.reduce<unknown>((value, name) => Reflect.get(Object(value), name), json);
+    const report = (text: string, ...more: Path) => {
+      const path = [...base, ...issue.path, ...more];
+      return { path, text: `${z.core.toDotPath(path) || "fault"}: ${text}` };
+    };
+    if (issue.code === "unrecognized_keys") return issue.keys.map((name) => report("unknown field", name));
+    if (issue.code === "custom") return report(issue.message);
+    const shown = JSON.stringify(found);
+    return report(found === undefined ? `missing (expected ${issue.message})` : `${shown} is not ${issue.message}`);
+  });
+  return { value: data ?? null, problems };
+}

@@ -4,7 +4,7 @@ import { resolve } from "node:path";
 import { invalidValue } from "../../checker/base/text.js";
 import { type TimedFault, nameFault } from "../../nemesis/fault.js";
 import { listSupportedParams, explainUnsupported } from "../../nemesis/inject/capabilities.js";
-import type { FaultParams } from "../../nemesis/schedule/field.js";
+import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
 import { type PartitionShape, DEFAULT_SHAPES, NODES_MIN } from "../../nemesis/schedule/grudge.js";
 import { DRAWN_KINDS, drawSchedule } from "../../nemesis/schedule/schedule.js";
 import type { ConfiguredDatabase, DatabaseSupport } from "../core/database.js";

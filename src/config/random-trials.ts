@@ -8,7 +8,7 @@
 import { deriveSeed } from "../../checker/base/random.js";
 import { definitionOf, FAULT_KINDS, FAULT_PARAMS, nameFault, type TimedFault } from "../../nemesis/fault.js";
 import { createDraw, interpolate, type LabelledDraw, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
-import type { FaultParams } from "../../nemesis/schedule/field.js";
+import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
 import { isolate } from "../../nemesis/schedule/grudge.js";
 import type { RunnableTest } from "../core/database.js";
 import { type NemesisConfig, NO_FAULT } from "../core/test-spec.js";

@@ -5,7 +5,7 @@ import type { ClaimName } from "../../checker/judge.js";
 import type { Finding } from "../../checker/run/run-record.js";
 import type { CheckableWorkload } from "../../checker/workload/workload.js";
 import { type Fault, listClients, type TimedFault } from "../../nemesis/fault.js";
-import type { FaultParams } from "../../nemesis/schedule/field.js";
+import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
 import type { PartitionShape } from "../../nemesis/schedule/grudge.js";
 import type { ScheduleOptions } from "../../nemesis/schedule/schedule-options.js";
 import { nameClient } from "../../nemesis/system.js";

@@ -3,8 +3,7 @@
 import { type Json, type JsonObject, isObject } from "../../checker/base/json.js";
 import { formatCount } from "../../checker/base/text.js";
 import { definitionOf, type Fault, FAULT_KINDS, listClients } from "../../nemesis/fault.js";
-import { JsonReader } from "../../nemesis/schedule/field.js";
-import { readFault } from "../../nemesis/schedule/validate-schedule.js";
+import { FAULT } from "../../nemesis/schedule/validate-schedule.js";
 import { formatNumber, truncate, formatList, formatJson } from "./chart/format.js";
 
 /** A planned fault: `majority: n4 and n5 cut off from n1, n2 and n3, both ways`, `SIGSTOP the leader`. */
@@ -43,7 +42,7 @@ function readRecordedFault(kind: string, record: JsonObject): Fault | null {
   const f = FAULT_KINDS.find((one) => one === kind);
   if (f === undefined) return null;
   const fields = Object.keys(definitionOf(f).fields).map((name) => [name, record[name === "who" ? "nodes" : name]]);
-  return readFault({ f, ...Object.fromEntries(fields) }, "", new JsonReader(null));
+  return FAULT.safeParse({ f, ...Object.fromEntries(fields.filter(([, value]) => value !== undefined)) }).data ?? null;
 }
 
 /** A record of any shape, without `effective`: `nodes: n1, n2; heldBytes: 4,120`. */

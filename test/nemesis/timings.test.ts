@@ -276,7 +276,7 @@ test("parameters are drawn from the requested ranges", () => {
       expect([fault.distribution, fault.latencyMs >= 30 && fault.latencyMs <= 31]).toEqual(["pareto", true]);
     if (fault.f === "bandwidth") expect(fault.bytesPerSecond).toBe(4_000);
   }
-  expect(modes.size).toBeGreaterThan(2);
+  expect(modes).toEqual(new Set(CUT_MODES));
   expect(DISTRIBUTIONS).toContain("pareto");
 });
 
@@ -302,7 +302,7 @@ test("each kind of problem is reported with its location, unknown fields include
     'faults[3].fault.failure.on: "read" is not one of write, fsync',
     'faults[4].fault.damage.kind: "burn" is not one of lose-unsynced, torn, flip, truncate',
     "faults[5].fault.cpuShare: 1 is not a number from 0.001 to 0.999",
-    "faults[6].fault.for: unknown field (expected who, signal)",
+    "faults[6].fault.for: unknown field",
     'faults[7].fault.mode: "bend" is not one of drop, reset',
     "faults[7].fault.flap.onMs: 0 is not a number of at least 1 ms",
   ]);
