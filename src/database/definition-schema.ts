@@ -1,4 +1,4 @@
-/** Validates definitions of databases that come from a file. The signatures of functions are checked by the compiler only. */
+/** Validates definitions of databases that come from a file. The compiler checks that the schema matches `DatabaseDefinition`. */
 
 import { split } from "shlex";
 import * as z from "zod";
@@ -9,15 +9,30 @@ import { NODE_ACTIONS } from "../cluster/launch.js";
 import { HAZARDS } from "../core/database.js";
 import { NETWORKS } from "../core/network.js";
 import { NODES_MAX, type ParseResult } from "../core/test-spec.js";
-import type { DatabaseDefinition } from "./definition.js";
-import { explainDaemonClient, NODE_ROLES } from "../cluster/node-definition.js";
+import type { Container } from "../cluster/container/container.js";
+import type { FieldsOf } from "../core/fields-of.js";
+import type {
+  AttachConfig,
+  ClientProgram,
+  DatabaseDefinition,
+  HardwareFaultConfig,
+  Membership,
+  Promises,
+} from "./definition.js";
+import {
+  explainDaemonClient,
+  type LaunchTemplate,
+  NODE_ROLES,
+  type NodeDefinition,
+} from "../cluster/node-definition.js";
 import { CLIENT_OPERATIONS } from "./program-client.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { PROTOCOL_NAMES } from "./templates/protocols.js";
 import { isJsonTemplate } from "./templates/template.js";
 import { RESERVED } from "./node-definitions.js";
 
-const code = z.custom<(...args: never) => unknown>((value) => typeof value === "function", "expected a function");
+/** The signature of a function cannot be checked when it is loaded, so this schema fits a function of any type. */
+const code = z.custom<never>((value) => typeof value === "function", "expected a function");
 const status = z.int().min(100).max(599);
 const replies = z
   .array(
@@ -112,7 +127,7 @@ const hardware = z.strictObject({
     })
     .exactOptional(),
   diskHits: reading.exactOptional(),
-});
+} satisfies FieldsOf<HardwareFaultConfig>);
 const word = z
   .union([z.string(), z.number(), z.boolean()], 'expected text (a placeholder needs quotes: "{port}")')
   .transform(String)
@@ -132,7 +147,7 @@ const launchTemplate = z
     cwd: word.exactOptional(),
     peer: z.union([z.string(), z.array(word)]).exactOptional(),
     separator: z.string().exactOptional(),
-  })
+  } satisfies FieldsOf<LaunchTemplate>)
   .superRefine((launch, context) => {
     const message = explainDaemonClient(launch);
     if (message !== null) context.addIssue({ code: "custom", message });
@@ -143,7 +158,7 @@ const clientProgram = z.strictObject({
   env: z.record(z.string(), z.union([z.string(), z.number()]).transform(String)).exactOptional(),
   cwd: z.string().exactOptional(),
   operations: z.array(z.enum(CLIENT_OPERATIONS)).min(1).exactOptional(),
-});
+} satisfies FieldsOf<ClientProgram>);
 const port = z.int().min(1).max(65_535);
 const nodeName = z
   .string()
@@ -176,7 +191,7 @@ const commonToNodes = {
     .transform((start, context) => {
       const { data, error } = (typeof start === "function" ? code : launchTemplate).safeParse(start);
       for (const { path, message } of error?.issues ?? []) context.addIssue({ code: "custom", path, message });
-      return data;
+      return data ?? z.NEVER;
     })
     .exactOptional(),
   port: port.exactOptional(),
@@ -203,7 +218,7 @@ const container = z.strictObject({
   fallback: build,
   volumes: z.record(z.string().regex(/^\/[^\0]*$/), word.nullable()).exactOptional(),
   programs,
-});
+} satisfies FieldsOf<Container>);
 const node = z.preprocess(
   (given) => given ?? {},
   z.strictObject({
@@ -214,7 +229,7 @@ const node = z.preprocess(
     hostNames: z.array(nodeName).exactOptional(),
     published: z.array(port).exactOptional(),
     container: container.exactOptional(),
-  }),
+  } satisfies FieldsOf<NodeDefinition>),
 );
 const model = z
   .string({ error: "expected a model such as linearizable or serializable, or null" })
@@ -248,7 +263,7 @@ export const databaseDefinition = z
           .min(1)
           .max(NODES_MAX),
         commands: z.partialRecord(z.enum(NODE_ACTIONS), z.string().min(1)).exactOptional(),
-      })
+      } satisfies FieldsOf<AttachConfig>)
       .exactOptional(),
     readyWithinMs: z.number().positive().exactOptional(),
     network: z.enum(NETWORKS).exactOptional(),
@@ -256,18 +271,22 @@ export const databaseDefinition = z
       .strictObject({
         ports: z.array(z.int().min(1).max(65_535)).exactOptional(),
         hasPassword: z.boolean().exactOptional(),
-      })
+      } satisfies FieldsOf<NonNullable<DatabaseDefinition["closed"]>>)
       .exactOptional(),
     client: z
       .union([clientProgram, code], "expected { command, args, env, cwd, operations } or a function")
       .exactOptional(),
-    http: z.strictObject({ ...requestsOf(request), greet: z.string().startsWith("/").exactOptional() }).exactOptional(),
+    http: z
+      .strictObject({ ...requestsOf(request), greet: z.string().startsWith("/").exactOptional() } satisfies FieldsOf<
+        NonNullable<DatabaseDefinition["http"]>
+      >)
+      .exactOptional(),
     grpc: z
       .strictObject({
         proto: z.array(z.string().min(1)).min(1).exactOptional(),
         importPaths: z.array(z.string().min(1)).exactOptional(),
         ...requestsOf(grpcRequest),
-      })
+      } satisfies FieldsOf<NonNullable<DatabaseDefinition["grpc"]>>)
       .exactOptional(),
     redis: z
       .strictObject(
@@ -280,7 +299,7 @@ export const databaseDefinition = z
       .strictObject({
         replies: z.enum(["line", "packet"]).exactOptional(),
         ...requestsOf(z.strictObject({ send: line, ...replyRules })),
-      })
+      } satisfies FieldsOf<NonNullable<DatabaseDefinition["tcp"]>>)
       .exactOptional(),
     shell: z
       .strictObject(
@@ -293,7 +312,7 @@ export const databaseDefinition = z
       )
       .exactOptional(),
     leader: z.union([z.string(), code], "expected the name of a node, or a function").exactOptional(),
-    membership: z.strictObject({ list: code, remove: code, add: code }).exactOptional(),
+    membership: z.strictObject({ list: code, remove: code, add: code } satisfies FieldsOf<Membership>).exactOptional(),
     clientNodes: someNodes,
     writeNodes: someNodes,
     shapes: z
@@ -307,7 +326,7 @@ export const databaseDefinition = z
       .strictObject({
         codes: z.array(z.int().min(0).max(255)).min(1).exactOptional(),
         log: z.string().min(1).exactOptional(),
-      })
+      } satisfies FieldsOf<NonNullable<DatabaseDefinition["mayExit"]>>)
       .exactOptional(),
     formed: code.exactOptional(),
     prepare: code.exactOptional(),
@@ -328,7 +347,7 @@ export const databaseDefinition = z
         jobs: z.boolean().exactOptional(),
         log: z.boolean().exactOptional(),
         underFaults: z.boolean().exactOptional(),
-      })
+      } satisfies FieldsOf<Promises>)
       .exactOptional(),
     programs: z
       .array(
@@ -346,7 +365,7 @@ export const databaseDefinition = z
         set: z.record(z.string(), z.array(word).min(1)).exactOptional(),
         withFaults: z.array(z.enum(HAZARDS)).exactOptional(),
         withoutFaults: z.array(z.enum([...FAULT_KINDS, "kill-all"])).exactOptional(),
-      })
+      } satisfies FieldsOf<NonNullable<DatabaseDefinition["campaign"]>>)
       .exactOptional(),
     image: z.string().min(1).exactOptional(),
     files: z
@@ -358,7 +377,7 @@ export const databaseDefinition = z
     version: z.array(z.string()).min(1).exactOptional(),
     run: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).exactOptional(),
     hardware: hardware.exactOptional(),
-  })
+  } satisfies FieldsOf<Omit<DatabaseDefinition, "notes" | "bin">>)
   .refine(({ start, attach, compose, nodes }) => (start ?? attach ?? compose ?? nodes) !== undefined, {
     path: ["start"],
     error: "expected a command or a function, compose for a Compose file, or attach for a cluster that runs already",
@@ -373,7 +392,7 @@ export const databaseDefinition = z
 /** `input`: the default export of a module, the content of a YAML file, or what `define` returned. */
 export function parseDefinition(input: unknown): ParseResult<DatabaseDefinition> {
   const parsed = databaseDefinition.safeParse(input);
-  if (parsed.success) return { ok: true, value: parsed.data as unknown as DatabaseDefinition };
+  if (parsed.success) return { ok: true, value: parsed.data };
   const problems = parsed.error.issues.map(({ path, message }) => `${path.join(".") || "default export"}: ${message}`);
   return { ok: false, problems };
 }

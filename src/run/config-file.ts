@@ -14,9 +14,19 @@ import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
 import { TIMINGS, TRIGGERS, TARGETS } from "../../nemesis/schedule/schedule-options.js";
 import { CLIENTS, NODE_NAME } from "../../nemesis/system.js";
+import type { DatacenterConfig } from "../core/datacenters.js";
+import type { FieldsOf } from "../core/fields-of.js";
 import { parseExpectation } from "../core/expectation.js";
 import { NETWORKS } from "../core/network.js";
-import { type RunConfig, type ParseResult, NAMED_NODES_MAX } from "../core/test-spec.js";
+import {
+  type DatabaseInfo,
+  NAMED_NODES_MAX,
+  type NemesisConfig,
+  type ParseResult,
+  type RunConfig,
+  type Trial,
+  type WorkloadInfo,
+} from "../core/test-spec.js";
 
 const DAY_MS = 86_400_000;
 
@@ -61,7 +71,7 @@ const database = z.strictObject({
   latestWriteWins: z.boolean().exactOptional(),
   readsLocally: z.boolean().exactOptional(),
   onlyLeaderAnswers: z.boolean().exactOptional(),
-});
+} satisfies FieldsOf<DatabaseInfo>);
 
 const isModel = (name: string): boolean => parseConsistencyName(name).kind !== "problem";
 const levels = z.array(text.refine((name) => levelProblems([name]).length === 0, "unknown isolation level"));
@@ -89,7 +99,7 @@ const workload = z.strictObject({
   description: words,
   check: check.nullable(),
   operations: z.record(nodeName, z.enum(["read", "write"])).exactOptional(),
-});
+} satisfies FieldsOf<WorkloadInfo>);
 
 const range = z.tuple([z.number(), z.number()]).readonly();
 
@@ -124,7 +134,7 @@ const runConfig = z.strictObject({
         .array(z.strictObject({ between: z.tuple([text, text]).readonly(), ms: z.number().min(0).max(60_000) }))
         .readonly(),
       jitter: z.number().min(0).max(1),
-    })
+    } satisfies FieldsOf<DatacenterConfig>)
     .exactOptional(),
   database,
   simulated: z.literal(true).exactOptional(),
@@ -154,7 +164,7 @@ const runConfig = z.strictObject({
     after: z.enum(TRIGGERS).exactOptional(),
     params: faultParams.exactOptional(),
     script: text.exactOptional(),
-  }),
+  } satisfies FieldsOf<NemesisConfig>),
   claims: z.array(z.enum(CLAIM_NAMES)).readonly(),
   convergesIfReadable: z.literal(true).exactOptional(),
   unpromised: z.array(z.enum(["damage", "wipe"])).exactOptional(),
@@ -165,7 +175,7 @@ const runConfig = z.strictObject({
   checkers: z.array(text).readonly().exactOptional(),
   command,
   suite: z.strictObject({ file: text, test: text }).exactOptional(),
-});
+} satisfies FieldsOf<RunConfig>);
 
 /** What `faults.json` has besides the faults. */
 export const describeTrials = (nodes: readonly string[]) =>
@@ -182,7 +192,7 @@ export const describeTrials = (nodes: readonly string[]) =>
           timeoutMs: z.number().positive().max(600_000).exactOptional(),
           patient: z.array(z.int().nonnegative()).exactOptional(),
           load: z.enum(["max", "fill"]).exactOptional(),
-        }),
+        } satisfies FieldsOf<Trial>),
       )
       .refine(
         (all) => all[0]?.atMs === 0 && all.every(({ atMs }, i) => i === 0 || atMs > all[i - 1]!.atMs),
