@@ -14,7 +14,7 @@ export interface Limits {
 }
 
 /** The message of every schema says what it expects, so that a problem reads "7 is not a number from 0 to 1". */
-export function numberWithin({ min = 0, max, unit }: Limits) {
+function numberWithin({ min = 0, max, unit }: Limits) {
   const range = max === undefined ? `of at least ${min}` : `from ${min} to ${max}`;
   const expected = `a number ${range}${unit === undefined ? "" : ` ${unit}`}`;
   return z

@@ -8,8 +8,8 @@ import { UsageError } from "../../core/usage-error.js";
 import type { HttpRequest, HttpTemplate } from "../../database/templates/http.js";
 
 /** The names under which APIs take a key and a value. */
-export const KEY_NAME = /^(?:x-)?(?:key|k|id|name)$/i;
-export const VALUE_NAME = /^(?:x-)?(?:value|val|v|data|content)$/i;
+const KEY_NAME = /^(?:x-)?(?:key|k|id|name)$/i;
+const VALUE_NAME = /^(?:x-)?(?:value|val|v|data|content)$/i;
 
 const FROM_NAME = /^(?:x-)?(?:from$|old|prev|expect|current)/i;
 const TO_NAME = /^(?:x-)?(?:to$|new|next)/i;
