@@ -1,7 +1,6 @@
 /** Repairs what a crashed run left broken, according to its undo journal. */
 
-import { existsSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
 import type { ProcessId } from "./system.js";
 import { openUndoJournal, readUndoJournal, type Undo } from "./host/undo-journal.js";
 import { removeFaketimeFiles } from "./host/faketime.js";
@@ -9,7 +8,6 @@ import { TABLE } from "./network/firewall.js";
 import { closeSharedDevice } from "./network/shared-devices.js";
 import { poll } from "./timeout.js";
 import { restoreFile } from "./host/files.js";
-import { setProcessPriority } from "./host/priority.js";
 import { isAlive, hasEnded, readProcess } from "./host/processes.js";
 import { sendFiuCommands } from "./host/failure-points.js";
 import { findExecutable, runSystemTool } from "./host/run-program.js";
@@ -53,9 +51,7 @@ export async function heal(file: string): Promise<HealResult | null> {
 /** Describes what the entry will undo. */
 export function describeUndo(undo: Undo): string {
   if (undo.undo === "continue") return `continue ${formatPids(undo.processes)}`;
-  if (undo.undo === "nice") return `restore priority ${undo.nice} of ${formatPids(undo.processes)}`;
   if (undo.undo === "end") return `kill ${formatPids(undo.processes)}`;
-  if (undo.undo === "cgroup") return `remove the control group ${undo.path}`;
   if (undo.undo === "failures") return `disable ${undo.points.join(", ")} in process ${undo.process.pid}`;
   if (undo.undo === "unmount") return `unmount ${undo.path}`;
   if (undo.undo === "file") return `restore ${undo.path}`;
@@ -69,15 +65,12 @@ const formatPids = (processes: readonly ProcessId[]): string =>
 async function applyUndo(undo: Undo): Promise<string> {
   const description = describeUndo(undo);
   if (undo.undo === "continue") return `${description}${await forEachAlive(undo.processes, continueGroup)}`;
-  if (undo.undo === "nice")
-    return `${description}${await forEachAlive(undo.processes, async ({ pid }) => setProcessPriority(pid, undo.nice))}`;
   if (undo.undo === "end") {
     const gone = await forEachAlive(undo.processes, killProcess);
     // Zombies count as ended.
     for (const { pid } of undo.processes) if (!(await isPidInUse(pid))) removeFaketimeFiles(pid);
     return `${description}${gone}`;
   }
-  if (undo.undo === "cgroup") return `${description}${removeCgroup(undo.path, undo.parent)}`;
   if (undo.undo === "failures") {
     if (!(await isAlive(undo.process))) return `${description}: already gone`;
     await sendFiuCommands(
@@ -147,15 +140,6 @@ async function removeFilters(): Promise<boolean> {
   if (!tables.split("\n").includes(`table inet ${TABLE}`)) return false;
   await runSystemTool(nft, ["delete", "table", "inet", TABLE]);
   return true;
-}
-
-/** Moves the processes out first: only an empty control group can be removed, and only with rmdir. */
-function removeCgroup(path: string, parent: string): string {
-  if (!existsSync(path)) return ": already gone";
-  for (const pid of readFileSync(join(path, "cgroup.procs"), "utf8").split("\n").filter(Boolean))
-    writeFileSync(join(parent, "cgroup.procs"), pid);
-  rmdirSync(path);
-  return "";
 }
 
 /** Whether a file system that kvtest mounted is at the path. */

@@ -57,14 +57,6 @@ export interface PacketEffects {
   readonly reorder?: number;
 }
 
-/**
- * How a node's CPU time is limited. stop: SIGSTOP and SIGCONT ten times a second; works everywhere. quota: a control
- * group; needs write access to cgroups. nice: the lowest priority; only effective while others compete for the CPU, and
- * only root can undo it.
- */
-export const THROTTLE_METHODS = ["stop", "quota", "nice"] as const;
-type ThrottleMethod = (typeof THROTTLE_METHODS)[number];
-
 /** One node. */
 export interface Target {
   readonly name: NodeName;
@@ -81,8 +73,8 @@ export interface Target {
   state?(): Promise<"running" | "stopped" | "gone">;
   /** Current processes, with start times so that they can be identified after a crash of the harness. */
   processes?(): Promise<readonly ProcessId[]>;
-  /** Limits the node's CPU time; null removes the limit. Rejects if the method is not available. */
-  starve?(limit: CpuLimit | null): Promise<void>;
+  /** Leaves the node this share of a CPU, between 0 and 1; null removes the limit. */
+  starve?(cpuShare: number | null): Promise<void>;
   /** Total time for which the limit kept the node from running, ms. */
   starvedMs?(): Promise<number>;
   /** Sets the node's wall clock; null restores the true time. */
@@ -107,12 +99,6 @@ export interface Target {
 export interface ProcessId {
   readonly pid: number;
   readonly startTicks: number;
-}
-
-/** Share of a CPU that is left (0 to 1), and how it is enforced; see THROTTLE_METHODS. */
-export interface CpuLimit {
-  readonly cpuShare: number;
-  readonly by: ThrottleMethod;
 }
 
 /** The wall clock shows true time + `offsetMs` now and then advances at `rate` (1: true rate). */

@@ -2,48 +2,45 @@
 
 import { type FaultDefinition, formatShare, needNodeMethods } from "../fault-definition.js";
 import { describeTargets, explainMissing, type InjectionContext } from "../inject/injection-context.js";
-import { numberParam, oneOf, type Values } from "../schedule/fault-params.js";
+import { numberParam, type Values } from "../schedule/fault-params.js";
 import { parseNumber } from "../schedule/statement-values.js";
 import { placeOnRunningNodes } from "../schedule/placement.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
-import { type CpuLimit, type InjectionResult, THROTTLE_METHODS } from "../system.js";
+import type { InjectionResult } from "../system.js";
 
 const SHARE = numberParam("starve.share", [0.02, 0.3], { min: 0.001, max: 0.999, digits: 3 });
 
-const fields = { who: NODES, cpuShare: SHARE.schema, by: oneOf(THROTTLE_METHODS).exactOptional() };
+const fields = { who: NODES, cpuShare: SHARE.schema };
 
 export const STARVE: FaultDefinition<typeof fields> = {
   fields,
   findMissingCapability: needNodeMethods({ starve: "limit the CPU time of" }),
   parseSubject: parseNodes,
-  words: { share: (text) => ({ cpuShare: parseNumber(text) }), by: (by) => ({ by }) },
+  words: { share: (text) => ({ cpuShare: parseNumber(text) }) },
   params: [SHARE],
   drawFields: (draws) => ({ cpuShare: SHARE.draw(draws, "share") }),
   place: placeOnRunningNodes,
   inject: limitCpu,
-  describe: ({ cpuShare, by = "stop" }, nodes) => `${nodes} limited to ${formatShare(cpuShare)} of a CPU (by ${by})`,
+  describe: ({ cpuShare }, nodes) => `${nodes} limited to ${formatShare(cpuShare)} of a CPU`,
 };
 
-async function limitCpu(
-  context: InjectionContext,
-  { who, cpuShare, by = "stop" }: Values<typeof fields>,
-): Promise<InjectionResult> {
+async function limitCpu(context: InjectionContext, { who, cpuShare }: Values<typeof fields>): Promise<InjectionResult> {
   const selected = await context.selectTargets(who, (target) => explainMissing(target, "starve", "starvedMs"));
   if ("why" in selected) return selected;
   const { targets } = selected;
   const limits = targets.map((target) =>
-    context.sharedFault<CpuLimit>(`CPU limit of ${target.name}`, async (value) => target.starve?.(value)),
+    context.sharedFault<number>(`CPU limit of ${target.name}`, async (value) => target.starve?.(value)),
   );
   const starvedMs = (): Promise<readonly number[]> =>
     Promise.all(targets.map(async (target) => (await target.starvedMs?.().catch(() => 0)) ?? 0));
   const before = await starvedMs();
   const startMs = performance.now();
-  const applied = await context.apply(limits, { cpuShare, by });
+  const applied = await context.apply(limits, cpuShare);
   let last: readonly number[] | null = null;
   let tookMs = 0;
   return {
     kind: "done",
-    value: { ...describeTargets(selected), cpuShare, by },
+    value: { ...describeTargets(selected), cpuShare },
     undo: async () => {
       last ??= await starvedMs();
       tookMs ||= performance.now() - startMs;
@@ -56,10 +53,7 @@ async function limitCpu(
       return {
         effective: gained.every((ms) => ms > 0),
         evidence: targets
-          .map(
-            ({ name }, i) =>
-              `${name} was kept from running for ${Math.round(gained[i] ?? 0)} of ${durationMs} ms (${by})`,
-          )
+          .map(({ name }, i) => `${name} was kept from running for ${Math.round(gained[i] ?? 0)} of ${durationMs} ms`)
           .join("; "),
       };
     },

@@ -1,22 +1,19 @@
 /**
- * Limits the CPU time of processes by one of three methods and measures how long they were kept from running.
+ * Limits the CPU time of processes by stopping and continuing them ten times a second, which needs no privileges. Measures how
+ * long they were kept from running.
  */
 
-import { getPriority } from "node:os";
 import { Repeater } from "../inject/repeat.js";
-import type { ProcessId, CpuLimit } from "../system.js";
+import type { ProcessId } from "../system.js";
 import type { UndoJournal } from "./undo-journal.js";
 import { poll } from "../timeout.js";
-import { setProcessPriority, readRunQueueWaitMs } from "./priority.js";
-import { createCpuQuota } from "./cgroup.js";
 import { hasEnded, isStopped, readProcesses } from "./processes.js";
 import { recordStops, sendSignal } from "./signal.js";
 
-/** Period of the stop method: the processes are stopped and continued once per period. */
+/** The processes are stopped and continued once per period. */
 const PERIOD_MS = 100;
-/** How often new processes are looked for while the stop method is used. */
+/** How often new processes are looked for. */
 const LIST_INTERVAL_MS = 1_000;
-const NICE_MAX = 19;
 
 export interface CpuThrottleOptions {
   readonly processes: () => Promise<readonly ProcessId[]>;
@@ -40,19 +37,18 @@ export class CpuThrottle {
     this.#options = options;
   }
 
-  /** Replaces the previous limit; null removes it. @throws if the method is not available */
-  async setLimit(limit: CpuLimit | null): Promise<void> {
+  /** Replaces the previous limit; null removes it. */
+  async setLimit(cpuShare: number | null): Promise<void> {
     const before = this.#active;
     if (before !== null) {
       await before.end();
       this.#throttledMs += before.throttledMs();
       this.#active = null;
     }
-    if (limit === null) return;
-    const { cpuShare, by } = limit;
+    if (cpuShare === null) return;
     if (!(cpuShare > 0 && cpuShare < 1))
       throw new Error(`invalid cpuShare: ${cpuShare} (expected a number between 0 and 1)`);
-    this.#active = await (by === "stop" ? this.#stop(cpuShare) : by === "quota" ? this.#quota(cpuShare) : this.#nice());
+    this.#active = await this.#start(cpuShare);
   }
 
   /** Total over all limits so far, ms. */
@@ -60,7 +56,7 @@ export class CpuThrottle {
     return this.#throttledMs + (this.#active?.throttledMs() ?? 0);
   }
 
-  async #stop(cpuShare: number): Promise<ActiveThrottle> {
+  async #start(cpuShare: number): Promise<ActiveThrottle> {
     const { processes, isPaused, journal } = this.#options;
     const stops = recordStops(journal);
     let stopped = stops.add(await processes());
@@ -100,40 +96,6 @@ export class CpuThrottle {
         await repeater.stop();
         await resume();
         stops.end();
-      },
-    };
-  }
-
-  async #quota(cpuShare: number): Promise<ActiveThrottle> {
-    const quota = createCpuQuota(await this.#options.processes(), cpuShare, this.#options.journal);
-    let ended: number | null = null;
-    return {
-      throttledMs: () => ended ?? quota.throttledMs(),
-      end: async () => {
-        ended = quota.throttledMs();
-        quota.remove();
-      },
-    };
-  }
-
-  async #nice(): Promise<ActiveThrottle> {
-    if (process.getuid?.() !== 0)
-      throw new Error("throttling by priority needs root, because only root can restore a priority");
-    const processes = await this.#options.processes();
-    const before = processes.map(({ pid }) => ({ pid, nice: getPriority(pid), waitedMs: readRunQueueWaitMs(pid) }));
-    const entries = processes.map((process, i) =>
-      this.#options.journal.begin({ undo: "nice", processes: [process], nice: before[i]?.nice ?? 0 }),
-    );
-    for (const { pid } of before) setProcessPriority(pid, NICE_MAX);
-    const readWaitedMs = (): number =>
-      before.reduce((sum, one) => sum + Math.max(0, readRunQueueWaitMs(one.pid) - one.waitedMs), 0);
-    let ended: number | null = null;
-    return {
-      throttledMs: () => ended ?? readWaitedMs(),
-      end: async () => {
-        ended = readWaitedMs();
-        for (const { pid, nice } of before) setProcessPriority(pid, nice);
-        for (const n of entries) this.#options.journal.end(n);
       },
     };
   }

@@ -127,7 +127,7 @@ export function createProcessTarget(
     },
     state,
     processes,
-    starve: (limit) => throttle.setLimit(limit),
+    starve: (cpuShare) => throttle.setLimit(cpuShare),
     starvedMs: async () => throttle.throttledMs(),
   };
 }

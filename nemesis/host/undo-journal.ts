@@ -21,11 +21,8 @@ import { readProcessId } from "./processes.js";
 export type Undo =
   /** Sends SIGCONT to those processes that are still the original ones, and to their groups. */
   | { readonly undo: "continue"; readonly processes: readonly ProcessId[] }
-  | { readonly undo: "nice"; readonly processes: readonly ProcessId[]; readonly nice: number }
   /** Sends SIGKILL to programs that were started only for the run. */
   | { readonly undo: "end"; readonly processes: readonly ProcessId[] }
-  /** Moves the processes of a control group to `parent` and removes the group. */
-  | { readonly undo: "cgroup"; readonly path: string; readonly parent: string }
   /** Disables libfiu failure points in a running process. */
   | {
       readonly undo: "failures";
@@ -134,15 +131,11 @@ export function readUndoJournal(file: string): UndoJournalContents {
 const processId = z.object({ pid: z.int().min(2), startTicks: z.int().nonnegative() });
 const processes = z.array(processId).readonly();
 const path = z.string().startsWith("/");
-/** kvtest adds a group of its own below the root of the hierarchy. */
-const cgroup = z.string().regex(/^\/(?:[\w.:@-]+\/)*kvtest-[\w-]+$/);
 
 // Every kind of undo with what kvtest writes for it: `heal` must not do anything else.
 const undo = z.discriminatedUnion("undo", [
   z.object({ undo: z.literal("continue"), processes }),
-  z.object({ undo: z.literal("nice"), processes, nice: z.int().min(-20).max(19) }),
   z.object({ undo: z.literal("end"), processes }),
-  z.object({ undo: z.literal("cgroup"), path: cgroup, parent: path }),
   z.object({
     undo: z.literal("failures"),
     process: processId,

@@ -107,7 +107,6 @@ test("on macOS, features that require Linux are reported without an install comm
   expect(missing.map(({ name, status, install }) => [name, status, install])).toEqual(
     [
       "network namespaces",
-      "control groups",
       "libfaketime",
       "slow disks",
       "libfiu",

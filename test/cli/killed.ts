@@ -20,17 +20,12 @@ export interface KilledResult {
   readonly again: readonly string[];
 }
 
-/** Control groups, mounts, network namespaces and interfaces that the kvtest process with this id left. */
+/** Mounts, network namespaces and interfaces that the kvtest process with this id left. */
 function findResources(pid: number): readonly string[] {
-  const groups = ["/sys/fs/cgroup", "/sys/fs/cgroup/cpu", "/sys/fs/cgroup/unified"].flatMap((root) =>
-    (existsSync(root) ? readdirSync(root) : []).map((name) => join(root, name)),
-  );
   const mounts = readFileSync("/proc/self/mounts", "utf8").split("\n");
   const namespaces = existsSync("/run/netns") ? readdirSync("/run/netns") : [];
   const interfaces = readFileSync("/proc/net/dev", "utf8").split("\n");
-  return [...groups, ...mounts, ...namespaces, ...interfaces].filter((line) =>
-    new RegExp(`kvt(est)?-?${pid}\\b`).test(line),
-  );
+  return [...mounts, ...namespaces, ...interfaces].filter((line) => new RegExp(`kvt(est)?-?${pid}\\b`).test(line));
 }
 
 /** Kills `kvtest nemesis run` while it pauses, throttles and kills three external programs. */

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import type { Socket } from "node:net";
-import { getPriority, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import type { Fault } from "../../nemesis/fault.js";
@@ -230,35 +230,11 @@ test("a throttled node gets its share of the CPU and no more", async () => {
   const starved = await share();
   const evidence = await undo(injected);
   // Four fifths of the time, or less if a busy machine stops it late.
-  const [, keptMs = 0, ofMs = 0] =
-    /^n1 was kept from running for (\d+) of (\d+) ms \(stop\)$/.exec(evidence)?.map(Number) ?? [];
+  const [, keptMs = 0, ofMs = 0] = /^n1 was kept from running for (\d+) of (\d+) ms$/.exec(evidence)?.map(Number) ?? [];
   expect(keptMs / ofMs, evidence).toBeGreaterThan(0.4);
   expect(keptMs / ofMs, evidence).toBeLessThan(0.95);
   expect(starved).toBeLessThan(0.4);
   expect(await cluster.system.targets[0]!.state()).toBe("running");
-});
-
-test("throttling by quota and by priority works where permitted, and is reported as unsupported otherwise", async () => {
-  const { cluster, injector } = await startCluster(false);
-  await cluster.burnCpu("n1");
-  // The tests themselves may run with a lower priority.
-  const before = getPriority(cluster.pgid("n1"));
-  for (const by of ["quota", "nice"] as const) {
-    const injected = await injector.inject({ f: "starve", who: ["n1"], cpuShare: 0.2, by });
-    if (injected.kind !== "done") {
-      console.log(`skipped: ${by}: ${injected.why}`);
-      expect(injected.why).toMatch(/needs root|cgroup/);
-      continue;
-    }
-    if (by === "nice") expect(getPriority(cluster.pgid("n1"))).toBe(19);
-    await sleep(1_000);
-    await injected.undo();
-    const { effective, evidence } = await injected.evidence();
-    expect(evidence).toContain(`(${by})`);
-    // The lowest priority is effective only if other processes compete for the CPU.
-    if (by === "quota") expect(effective, evidence).toBe(true);
-    expect(getPriority(cluster.pgid("n1"))).toBe(before);
-  }
 });
 
 test("a paused node stays paused while it is also throttled", async () => {

@@ -56,7 +56,6 @@ test("a journal with an undo that kvtest never writes is rejected as a whole", a
     { undo: "file", path, copy: null },
     { undo: "file", path: "../precious", copy: "/dev/null" },
     { undo: "end", processes: [{ pid: 1, startTicks: 1 }] },
-    { undo: "cgroup", path: "/sys/fs/cgroup/system.slice", parent: "/" },
     { undo: "run", command: "rm" },
   ];
   for (const undo of entries) {

@@ -27,7 +27,7 @@ const DESCRIPTIONS: readonly (readonly [Fault, string])[] = [
   [{ f: "packet", links, effects: { loss: 0.1, reorder: 0.05 } }, "2 links: 10 % of the messages lost, 5 % reordered"],
   [{ f: "crash-loop", who, upMs: 300, downMs: 160 }, "SIGKILL n1 and n2 repeatedly: 300 ms up, 160 ms down"],
   [{ f: "rolling", who, downMs: 200, gapMs: 100 }, "SIGTERM n1 and n2 one by one: 200 ms down, 100 ms in between"],
-  [{ f: "starve", who, cpuShare: 0.2 }, "n1 and n2 limited to 20 % of a CPU (by stop)"],
+  [{ f: "starve", who, cpuShare: 0.2 }, "n1 and n2 limited to 20 % of a CPU"],
   [{ f: "clock", who, skew: { kind: "bump", offsetMs: -5_000 } }, "clock of n1 and n2 set 5,000 ms back"],
   [
     { f: "clock", who, skew: { kind: "strobe", offsetMs: 40, periodMs: 10 } },

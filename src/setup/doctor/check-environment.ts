@@ -23,7 +23,6 @@ import { findFaketime } from "../../../nemesis/host/faketime.js";
 import { findExecutable } from "../../../nemesis/host/run-program.js";
 import { explainNoSandbox, startProgram } from "../../../nemesis/host/sandbox.js";
 import { createSlowDisk, explainNoSlowDisk } from "../../../nemesis/host/slow-disk.js";
-import { createProcessGroupTarget } from "../../../nemesis/index.js";
 import { poll } from "../../../nemesis/timeout.js";
 import { describeFix, installHere } from "../../cluster/packages.js";
 import { findObstacle, type Obstacle } from "../../cluster/private-network.js";
@@ -55,7 +54,6 @@ const FSYNCS = 20;
 const LINUX_ONLY = {
   "network namespaces":
     "partitions cut only the links to {peers}, and databases that need their own addresses cannot run",
-  "control groups": "no limits of CPU time by quota; the fault starve stops processes for short times instead",
   libfaketime: "no clock faults in external databases",
   "slow disks": "no slow disks of external databases",
   libfiu: "no disk errors in external databases",
@@ -94,7 +92,6 @@ export async function checkEnvironment(db: string | null): Promise<readonly Envi
     ["cores and memory", "useful", size],
     ["root", "useful", () => root(isRoot)],
     ["network namespaces", network === "namespaces" ? "needed" : "useful", () => namespaces(obstacle)],
-    ["control groups", "useful", controlGroups],
     ["libfaketime", "useful", () => faketime(install("libfaketime"))],
     ["slow disks", "useful", () => slowDisks(install("strace"))],
     ["libfiu", "useful", () => failingCalls(install("libfiu"))],
@@ -252,7 +249,7 @@ function size(): Found {
 
 function root(isRoot: boolean): Found {
   if (isRoot) return available("yes");
-  const impact = "no power failures and no limits of CPU time by quota; everything else works without root";
+  const impact = "no power failures; everything else works without root";
   return { status: "missing", detail: "no", impact, install: null };
 }
 
@@ -260,22 +257,6 @@ function namespaces(obstacle: Obstacle | null): Found {
   if (obstacle === null) return available("every node gets its own network and processes");
   const status = obstacle.fix === null ? "missing" : "broken";
   return { status, detail: obstacle.why, impact: LINUX_ONLY["network namespaces"], install: describeFix(obstacle) };
-}
-
-async function controlGroups(): Promise<Found> {
-  const idle = execa(process.execPath, ["-e", `setTimeout(() => {}, ${TRY_MS})`], { detached: true, reject: false });
-  const node = createProcessGroupTarget("idle", () => idle.pid ?? null);
-  try {
-    await node.starve({ cpuShare: 0.5, by: "quota" });
-    await node.starve(null);
-    return available("limit the CPU time of a process");
-  } catch (error) {
-    return { status: "missing", detail: errorMessage(error), impact: LINUX_ONLY["control groups"], install: null };
-  } finally {
-    // Node would send the signal of a process that did not start to its own group.
-    if (idle.pid !== undefined) idle.kill("SIGKILL");
-    await idle;
-  }
 }
 
 /** Checks that the clock really changes, because libfaketime can fail silently. */
