@@ -15,7 +15,7 @@ export { createFailingCalls } from "./host/failing-calls.js";
 export { createFakeClock } from "./host/faketime.js";
 export { damageFiles, wipeFolder } from "./host/files.js";
 export { createProcessGroupTarget, createProcessTarget } from "./host/process-group.js";
-export { createSlowDisk } from "./host/slow-disk.js";
+export { createFaultyDisk } from "./host/faulty-disk.js";
 export { openSmallDisk } from "./host/small-disk.js";
 export { type UndoJournal, openUndoJournal } from "./host/undo-journal.js";
 export { describeSupport, listSupportedFaults } from "./inject/capabilities.js";

@@ -10,13 +10,13 @@ import { removeFaketimeFiles } from "../../nemesis/host/faketime.js";
 import { keepMounts, locateInRoot } from "../../nemesis/host/file-boundary.js";
 import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
 import { canMount } from "../../nemesis/host/privileges.js";
-import type { SlowDisk } from "../../nemesis/host/slow-disk.js";
+import type { FaultyDisk } from "../../nemesis/host/faulty-disk.js";
 import {
   damageFiles,
   createFailingCalls,
   type FaultKind,
   createFakeClock,
-  createSlowDisk,
+  createFaultyDisk,
   openDataDisk,
   openSmallDisk,
   wipeFolder,
@@ -51,7 +51,7 @@ export async function openExternalHardware(options: ExternalHardwareOptions): Pr
   const dataDisk = canLoseUnsynced && faultKinds.has("damage") ? await openDataDisk(resolve(spec.dataDir)) : null;
   let formedMs: number | undefined;
   const dataDir = realpathSync(spec.dataDir);
-  const slow = createSlowDisk(dataDir, options.processes, (path) => locateInRoot(dataDir, path));
+  const slow = createFaultyDisk(dataDir, options.processes, (path) => locateInRoot(dataDir, path));
   const mounts: ReturnType<typeof keepMounts>[] = [];
   const release = async (): Promise<void> =>
     void (await Promise.all(mounts.splice(0).map(async (kept) => (await kept)?.close())));
@@ -85,7 +85,7 @@ export async function openExternalHardware(options: ExternalHardwareOptions): Pr
 }
 
 /** Every disk can be slow. `failing` has the failures that the definition adds. */
-const combineDisks = (slow: SlowDisk, failing: HardwareFaults): HardwareFaults => ({
+const combineDisks = (slow: FaultyDisk, failing: HardwareFaults): HardwareFaults => ({
   diskFailures: [...(failing.diskFailures ?? []), ...slow.diskFailures],
   async setDisk(failure) {
     const isSlow = failure?.kind === "slow";

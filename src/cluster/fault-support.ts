@@ -6,7 +6,7 @@ import { FAILING_CALL_FAILURES } from "../../nemesis/host/failing-calls.js";
 import { findFaketime } from "../../nemesis/host/faketime.js";
 import { FILE_DAMAGES } from "../../nemesis/host/files.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import { explainNoSlowDisk } from "../../nemesis/host/slow-disk.js";
+import { explainNoDiskFaults } from "../../nemesis/host/faulty-disk.js";
 import { SMALL_DISK_FAILURES } from "../../nemesis/host/small-disk.js";
 import type { FaultKind, FaultSupport } from "../../nemesis/index.js";
 import { explainMissingKind } from "../../nemesis/inject/capabilities.js";
@@ -99,7 +99,7 @@ function describeHardware({ network, hardware, hasOwnFiles }: ProcessSupportOpti
       ? "no library can be loaded into the programs of a container image"
       : `the database definition has no hardware.${part}`;
   const { clock, disk } = hardware;
-  const noSlowDisk = explainNoSlowDisk();
+  const noSlowDisk = explainNoDiskFaults();
   const noClock = clock === undefined ? explainUndeclared("clock") : explainMissingTool(clock);
   const noErrors = disk === undefined ? explainUndeclared("disk") : null;
   const noDisk = disk === undefined ? noSlowDisk && `${noErrors}; ${noSlowDisk}` : explainMissingTool(disk);

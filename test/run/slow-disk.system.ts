@@ -3,12 +3,12 @@
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { explainNoSlowDisk } from "../../nemesis/host/slow-disk.js";
+import { explainNoDiskFaults } from "../../nemesis/host/faulty-disk.js";
 import { freshDir } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
 import { runInProject } from "./broken-stores.js";
 
-const canRun = HAS_NAMESPACES && (explainNoSlowDisk() === null || process.env["CI"] === "true");
+const canRun = HAS_NAMESPACES && (explainNoDiskFaults() === null || process.env["CI"] === "true");
 
 function defineStore(order: "early" | "late"): string {
   const dir = freshDir();

@@ -22,7 +22,7 @@ import { explainNoDataDisk } from "../../../nemesis/host/data-disk.js";
 import { findFaketime } from "../../../nemesis/host/faketime.js";
 import { findExecutable } from "../../../nemesis/host/run-program.js";
 import { explainNoSandbox, startProgram } from "../../../nemesis/host/sandbox.js";
-import { createSlowDisk, explainNoSlowDisk } from "../../../nemesis/host/slow-disk.js";
+import { createFaultyDisk, explainNoDiskFaults } from "../../../nemesis/host/faulty-disk.js";
 import { poll } from "../../../nemesis/timeout.js";
 import { describeFix, installHere } from "../../cluster/packages.js";
 import { findObstacle, type Obstacle } from "../../cluster/private-network.js";
@@ -279,7 +279,7 @@ async function faketime(install: string): Promise<Found> {
 /** Checks that a call of a running program is really delayed. */
 async function slowDisks(install: string): Promise<Found> {
   const impact = LINUX_ONLY["slow disks"];
-  const detail = explainNoSlowDisk();
+  const detail = explainNoDiskFaults();
   if (detail !== null && findExecutable("strace") === null) return { status: "missing", detail, impact, install };
   if (detail !== null) return { status: "broken", detail, impact, install: null };
   const dir = mkdtempSync(join(tmpdir(), "kvtest-doctor-"));
@@ -292,7 +292,7 @@ async function slowDisks(install: string): Promise<Found> {
     // Some systems allow ptrace only there.
     sandbox: (await explainNoSandbox()) === null ? { hostName: "n1" } : undefined,
   });
-  const slow = createSlowDisk(dir, async () => (await (await writer.members)?.list()) ?? []);
+  const slow = createFaultyDisk(dir, async () => (await (await writer.members)?.list()) ?? []);
   try {
     await slow.setDisk({ kind: "slow", on: "write", delayMs: 1 });
     const delayed = await poll(TRY_MS, async () => {

@@ -6,10 +6,10 @@ import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { readProcessId } from "../../../nemesis/host/processes.js";
-import { createSlowDisk, explainNoSlowDisk } from "../../../nemesis/host/slow-disk.js";
+import { createFaultyDisk, explainNoDiskFaults } from "../../../nemesis/host/faulty-disk.js";
 import { freshDir } from "../../cli/kvtest.js";
 
-const canRun = explainNoSlowDisk() === null || process.env["CI"] === "true";
+const canRun = explainNoDiskFaults() === null || process.env["CI"] === "true";
 /** Longer than any test: a call that is delayed does not return. */
 const FOREVER = { kind: "slow", on: "write", delayMs: 600_000 } as const;
 
@@ -26,7 +26,7 @@ function createNode() {
   const start = (): ChildProcess =>
     spawn("sh", { cwd: data, stdio: ["pipe", "pipe", openSync(join(data, "stderr"), "a")] });
   let shell = start();
-  const disk = createSlowDisk(data, async () => [await readProcessId(shell.pid!)].filter((one) => one !== null));
+  const disk = createFaultyDisk(data, async () => [await readProcessId(shell.pid!)].filter((one) => one !== null));
   cleanUps.push(async () => {
     shell.kill("SIGKILL");
     await disk.setDisk(null);

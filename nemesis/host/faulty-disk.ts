@@ -17,7 +17,7 @@ import { isAlive } from "./processes.js";
 import { findExecutable } from "./run-program.js";
 
 /** The members of a target that make its disk slow. `setDisk(null)` ends everything that runs for it. */
-export type SlowDisk = Required<Pick<Target, "setDisk" | "diskHits" | "diskFailures">>;
+export type FaultyDisk = Required<Pick<Target, "setDisk" | "diskHits" | "diskFailures">>;
 
 type Slowness = Extract<DiskFailure, { readonly kind: "slow" }>;
 
@@ -48,7 +48,7 @@ const STRACE = ["--pdeathsig", "KILL", "strace"];
 let obstacle: { readonly why: string | null } | null = null;
 
 /** Why no disk can be made slow here; null: it can. */
-export function explainNoSlowDisk(): string | null {
+export function explainNoDiskFaults(): string | null {
   if (process.platform !== "linux") return "a slow disk requires Linux";
   const missing = ["strace", "setpriv"].find((program) => findExecutable(program) === null);
   if (missing !== undefined) return `a slow disk requires ${missing}, which is not installed`;
@@ -75,11 +75,11 @@ function explainFailure(printed: string): string {
  *
  * @throws (`setDisk`) if strace is missing or may not attach
  */
-export function createSlowDisk(
+export function createFaultyDisk(
   folder: string,
   processes: () => Promise<readonly ProcessId[]>,
   alias: (path: string) => string = (path) => path,
-): SlowDisk {
+): FaultyDisk {
   let hits = 0;
   let end = (): Promise<void> => Promise.resolve();
   return {
@@ -89,7 +89,7 @@ export function createSlowDisk(
       await end();
       if (failure === null) return;
       if (failure.kind !== "slow") throw new Error(`unsupported disk failure: ${failure.kind} (expected slow)`);
-      const why = explainNoSlowDisk();
+      const why = explainNoDiskFaults();
       if (why !== null) throw new Error(why);
       const files = new DataFiles(realpathSync(folder));
       let tracer: Tracer | null = null;
