@@ -1,6 +1,6 @@
 /** Repairs what a crashed run left broken, according to its undo journal. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import type { ProcessId } from "./system.js";
 import { openUndoJournal, readUndoJournal, type Undo } from "./host/undo-journal.js";
 import { removeFaketimeFiles } from "./host/faketime.js";
@@ -9,7 +9,6 @@ import { closeSharedDevice } from "./network/shared-devices.js";
 import { poll } from "./timeout.js";
 import { restoreFile } from "./host/files.js";
 import { isAlive, hasEnded, readProcess } from "./host/processes.js";
-import { sendFiuCommands } from "./host/failure-points.js";
 import { findExecutable, runSystemTool } from "./host/run-program.js";
 import { errorMessage } from "../checker/base/text.js";
 
@@ -52,8 +51,6 @@ export async function heal(file: string): Promise<HealResult | null> {
 export function describeUndo(undo: Undo): string {
   if (undo.undo === "continue") return `continue ${formatPids(undo.processes)}`;
   if (undo.undo === "end") return `kill ${formatPids(undo.processes)}`;
-  if (undo.undo === "failures") return `disable ${undo.points.join(", ")} in process ${undo.process.pid}`;
-  if (undo.undo === "unmount") return `unmount ${undo.path}`;
   if (undo.undo === "file") return `restore ${undo.path}`;
   if (undo.undo === "firewall") return "remove the packet filters";
   return `remove the traffic control of ${undo.device}`;
@@ -71,24 +68,10 @@ async function applyUndo(undo: Undo): Promise<string> {
     for (const { pid } of undo.processes) if (!(await isPidInUse(pid))) removeFaketimeFiles(pid);
     return `${description}${gone}`;
   }
-  if (undo.undo === "failures") {
-    if (!(await isAlive(undo.process))) return `${description}: already gone`;
-    await sendFiuCommands(
-      undo.process.pid,
-      undo.prefix,
-      undo.points.map((point) => `disable name=${point}`),
-    );
-    return description;
-  }
   if (undo.undo === "file") {
     // The copy is made before the damage, so without a copy the file is intact.
     if (!existsSync(undo.copy)) return `${description}: never changed`;
     restoreFile(undo.path, undo.copy);
-    return description;
-  }
-  if (undo.undo === "unmount") {
-    if (!isMounted(undo.path)) return `${description}: not mounted`;
-    await runSystemTool("umount", ["-l", undo.path]);
     return description;
   }
   if (undo.undo === "firewall") return (await removeFilters()) ? description : `${description}: already gone`;
@@ -141,11 +124,3 @@ async function removeFilters(): Promise<boolean> {
   await runSystemTool(nft, ["delete", "table", "inet", TABLE]);
   return true;
 }
-
-/** Whether a file system that kvtest mounted is at the path. */
-const isMounted = (path: string): boolean =>
-  readFileSync("/proc/self/mounts", "utf8")
-    .split("\n")
-    .map((line) => line.split(" "))
-    // Blanks in paths are written as \040.
-    .some(([source, at = ""]) => source === "kvtest" && at.replaceAll("\\040", " ") === path);

@@ -11,12 +11,10 @@ export { type Fault, FAULT_KINDS, type FaultKind, type TimedFault } from "./faul
 export type { FaultSupport } from "./fault-support.js";
 export { heal } from "./heal.js";
 export { openDataDisk } from "./host/data-disk.js";
-export { createFailingCalls } from "./host/failing-calls.js";
 export { createFakeClock } from "./host/faketime.js";
 export { damageFiles, wipeFolder } from "./host/files.js";
 export { createProcessGroupTarget, createProcessTarget } from "./host/process-group.js";
 export { createFaultyDisk } from "./host/faulty-disk.js";
-export { openSmallDisk } from "./host/small-disk.js";
 export { type UndoJournal, openUndoJournal } from "./host/undo-journal.js";
 export { describeSupport, listSupportedFaults } from "./inject/capabilities.js";
 export { createInjector } from "./inject/injector.js";

@@ -55,9 +55,8 @@ export const DISK: FaultDefinition<typeof fields> = {
   findMissingCapability: needNodeMethods({ setDisk: "inject disk faults into" }),
   findUnsupportedOption: ({ diskFailures, optionReasons }, { failure: { kind } }) =>
     explainUnsupportedValue("disk failure", kind, diskFailures, optionReasons?.[kind]),
-  limitParams: ({ kinds, diskFailures }) => ({
-    // If there is no disk fault at all, the refusal is about the one that needs the least.
-    "disk.failures": kinds.includes("disk") ? diskFailures : ["slow"],
+  limitParams: ({ diskFailures }) => ({
+    "disk.failures": diskFailures,
   }),
   parseSubject: parseNodes,
   words: {

@@ -1,6 +1,6 @@
 /**
- * A slow disk for any program, also a static one or one in Go: strace attaches to its processes and holds each write or sync
- * of a data file before the kernel sees it. A write that is held when the node is killed never happens.
+ * Disk faults for any program, also a static one or one in Go: strace attaches to its processes, and holds or fails calls on
+ * data files before the kernel sees them. A write that is held when the node is killed never happens.
  *
  * strace takes exact file names and process numbers, so it is replaced when there are new ones. That releases the calls that it
  * holds, so it is avoided: new files come with snapshots and compactions, where crashes matter most.
@@ -16,22 +16,45 @@ import type { ProcessId, Target } from "../system.js";
 import { isAlive } from "./processes.js";
 import { findExecutable } from "./run-program.js";
 
-/** The members of a target that make its disk slow. `setDisk(null)` ends everything that runs for it. */
-export type FaultyDisk = Required<Pick<Target, "setDisk" | "diskHits" | "diskFailures">>;
-
-type Slowness = Extract<DiskFailure, { readonly kind: "slow" }>;
+/** The members of a target that make its disk slow or failing. `setDisk(null)` ends everything that runs for it. */
+export type FaultyDisk = Required<Pick<Target, "setDisk" | "diskHits">>;
 
 /**
  * With `?`, strace accepts a call that this processor does not have. strace cannot tell the file of an `io_submit`, so that counts as
  * a sync: databases use it to write past the page cache.
  */
 const CALLS = {
+  read: "read,readv,pread64,preadv,?preadv2",
   write: "write,writev,pwrite64,pwritev,?pwritev2",
   fsync: "fsync,fdatasync,?sync_file_range,msync,io_submit",
 } as const;
 
-/** strace prints this much when it begins to hold a call. */
-const HELD_CALL = /\w\(0x/g;
+/** What strace does for a failure. */
+interface Injection {
+  readonly on: keyof typeof CALLS;
+  /** In the words of the option `inject`. */
+  readonly action: string;
+  /** What strace prints once for each call that it affects. */
+  readonly hit: RegExp;
+  /** How long a call is held. */
+  readonly delayMs: number;
+}
+
+const ERRORS = { full: "ENOSPC", "read-only": "EROFS", errors: "EIO" } as const;
+/** The largest number that strace accepts in `when`. */
+const STEP_MAX = 65_535;
+
+function planInjection(failure: DiskFailure): Injection {
+  if (failure.kind === "slow") {
+    const { on, delayMs } = failure;
+    // The arguments of a call are printed when it begins to be held.
+    return { on, action: `delay_enter=${Math.max(1, Math.round(1000 * delayMs))}`, hit: /\w\(0x/g, delayMs };
+  }
+  const { on, probability = 1 } = failure.kind === "errors" ? failure : { on: "write" as const };
+  // strace draws no random numbers, so every n-th call of each thread fails.
+  const step = Math.min(STEP_MAX, Math.round(1 / probability));
+  return { on, action: `error=${ERRORS[failure.kind]}:when=${step}+${step}`, hit: /\(INJECTED\)/g, delayMs: 0 };
+}
 
 /** How often new files and processes are looked for. */
 const REFRESH_MS = 100;
@@ -47,11 +70,11 @@ const STRACE = ["--pdeathsig", "KILL", "strace"];
 
 let obstacle: { readonly why: string | null } | null = null;
 
-/** Why no disk can be made slow here; null: it can. */
+/** Why no disk can be made slow or failing here; null: it can. */
 export function explainNoDiskFaults(): string | null {
-  if (process.platform !== "linux") return "a slow disk requires Linux";
+  if (process.platform !== "linux") return "disk faults require Linux";
   const missing = ["strace", "setpriv"].find((program) => findExecutable(program) === null);
-  if (missing !== undefined) return `a slow disk requires ${missing}, which is not installed`;
+  if (missing !== undefined) return `disk faults require ${missing}, which is not installed`;
   if (obstacle === null) {
     const args = [...STRACE, "-qq", "-e", "trace=fsync", "-e", "inject=fsync:delay_enter=1", "true"];
     const { status, stderr } = spawnSync("setpriv", args, { encoding: "utf8" });
@@ -63,14 +86,14 @@ export function explainNoDiskFaults(): string | null {
 function explainFailure(printed: string): string {
   const last = printed.trim().split("\n").at(-1) ?? "";
   return /not permitted|denied/i.test(printed)
-    ? `a slow disk requires ptrace, which is denied (${last}); allow it with sysctl kernel.yama.ptrace_scope=0, ` +
+    ? `disk faults require ptrace, which is denied (${last}); allow it with sysctl kernel.yama.ptrace_scope=0, ` +
         "or in a container with --cap-add SYS_PTRACE"
-    : `strace cannot delay calls: ${last}`;
+    : `strace cannot change calls: ${last}`;
 }
 
 /**
- * Delays all syncs, or the writes to files below `folder`, also of later files and of processes that start later. Sockets, pipes and
- * the standard output keep their speed. `processes`: those that run for the node now. `alias`: a second path under
+ * Affects all syncs, or the reads or writes of files below `folder`, also of later files and of processes that start later. Sockets,
+ * pipes and the standard output are left alone. `processes`: those that run for the node now. `alias`: a second path under
  * which they may open a file, if they have mounts of their own.
  *
  * @throws (`setDisk`) if strace is missing or may not attach
@@ -80,40 +103,40 @@ export function createFaultyDisk(
   processes: () => Promise<readonly ProcessId[]>,
   alias: (path: string) => string = (path) => path,
 ): FaultyDisk {
-  let hits = 0;
+  const hits = { slow: 0, full: 0, "read-only": 0, errors: 0 };
   let end = (): Promise<void> => Promise.resolve();
   return {
-    diskFailures: ["slow"],
-    diskHits: async () => hits,
+    diskHits: async (kind) => hits[kind],
     async setDisk(failure) {
       await end();
       if (failure === null) return;
-      if (failure.kind !== "slow") throw new Error(`unsupported disk failure: ${failure.kind} (expected slow)`);
       const why = explainNoDiskFaults();
       if (why !== null) throw new Error(why);
       const files = new DataFiles(realpathSync(folder));
+      const injection = planInjection(failure);
       let tracer: Tracer | null = null;
-      let [heldAtMs, completeAtMs] = [-Infinity, 0];
-      const onHeld = (count: number): void => {
-        hits += count;
-        if (count > 0) heldAtMs = performance.now();
+      let heldAtMs = -Infinity;
+      let completeAtMs = 0;
+      const onHit = (count: number): void => {
+        hits[failure.kind] += count;
+        if (count > 0 && failure.kind === "slow") heldAtMs = performance.now();
       };
       const refresh = async (): Promise<void> => {
         const running = await processes();
         // Only files can be synced, so that needs no names.
-        const paths = failure.on === "fsync" ? [] : files.list();
+        const paths = injection.on === "fsync" ? [] : files.list();
         const names = omitOutputs([...new Set(paths.flatMap((path) => [path, alias(path)]))], running);
         const nowMs = performance.now();
         if (tracer?.follows(running) === true) {
           const isComplete = tracer.knows(names);
           if (isComplete) completeAtMs = nowMs;
-          const isHolding = nowMs < heldAtMs + failure.delayMs + REFRESH_MS;
+          const isHolding = nowMs < heldAtMs + injection.delayMs + REFRESH_MS;
           if (isComplete || (isHolding && nowMs < completeAtMs + NEW_FILES_MAX_MS)) return;
         }
         completeAtMs = nowMs;
         await tracer?.detach();
         tracer = null;
-        if (running.length > 0) tracer = await attach(running, names, failure, onHeld);
+        if (running.length > 0) tracer = await attach(running, names, injection, onHit);
       };
       // A failure while the node starts or ends says nothing about the next attempt.
       const step = { afterMs: REFRESH_MS, act: () => refresh().catch(() => undefined) };
@@ -136,15 +159,15 @@ interface Tracer {
   detach(): Promise<void>;
 }
 
-/** Without `names`, all calls are held. Null if the processes have ended meanwhile. */
+/** Without `names`, all calls are affected. Null if the processes have ended meanwhile. */
 async function attach(
   processes: readonly ProcessId[],
   names: readonly string[],
-  { on, delayMs }: Slowness,
-  onHeld: (count: number) => void,
+  { on, action, hit }: Injection,
+  onHit: (count: number) => void,
 ): Promise<Tracer | null> {
   const threads = new Set(listThreads(processes));
-  const inject = `inject=${CALLS[on]}:delay_enter=${Math.max(1, Math.round(1000 * delayMs))}`;
+  const inject = `inject=${CALLS[on]}:${action}`;
   const args = [
     "-f",
     ...["signal=none", "raw=all", `trace=${CALLS[on]}`, inject].flatMap((option) => ["-e", option]),
@@ -165,7 +188,7 @@ async function attach(
       resolve(false);
     });
   });
-  child.stderr.on("data", (chunk: Buffer) => onHeld(chunk.toString().match(HELD_CALL)?.length ?? 0));
+  child.stderr.on("data", (chunk: Buffer) => onHit(chunk.toString().match(hit)?.length ?? 0));
   const attached = new Promise<true>((resolve) => {
     createInterface({ input: child.stderr }).on("line", (line) => {
       if (/Process \d+ attached/.test(line)) resolve(true);
@@ -230,7 +253,7 @@ class DataFiles {
     this.#folder = folder;
   }
 
-  /** Never empty: without a name, strace would delay all calls. */
+  /** Never empty: without a name, strace would affect all calls. */
   list(): readonly string[] {
     this.#addFolder(this.#folder);
     return [...this.#names].slice(-FILES_MAX);

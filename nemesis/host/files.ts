@@ -81,7 +81,7 @@ export function damageFiles(damage: Damage, options: DamageOptions): DamageResul
  * @param path had no links when kvtest chose it
  * @throws if it has a link now, or the file has a second name
  */
-export function changeOwnFile<T>(path: string, change: (fd: number) => T): T {
+function changeOwnFile<T>(path: string, change: (fd: number) => T): T {
   const refuse = () => new Error(`${path} is a link or behind one (expected a file of the node)`);
   if (realpathSync(dirname(path)) !== dirname(path)) throw refuse();
   if (lstatSync(path, { throwIfNoEntry: false }) !== undefined && !isOwnFile(path)) throw refuse();

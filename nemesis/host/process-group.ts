@@ -83,7 +83,7 @@ export function createProcessTarget(
     );
   const state = async (): Promise<ProcessState> => {
     const now = await listKnown();
-    // The strace of a slow disk stops a process at each of its system calls.
+    // The strace of a disk fault stops a process at each of its system calls.
     const isTraced = !isPaused && now.some((one) => one.state === "t");
     return isTraced || summarizeStates(now) === "running" ? "running" : summarizeStates(await listAll());
   };

@@ -1,4 +1,4 @@
-/** Runs system tools: ip, nft, mount, fiu-ctrl. */
+/** Runs system tools: ip, nft, mount. */
 
 import { execFile } from "node:child_process";
 import { accessSync, constants } from "node:fs";

@@ -23,14 +23,6 @@ export type Undo =
   | { readonly undo: "continue"; readonly processes: readonly ProcessId[] }
   /** Sends SIGKILL to programs that were started only for the run. */
   | { readonly undo: "end"; readonly processes: readonly ProcessId[] }
-  /** Disables libfiu failure points in a running process. */
-  | {
-      readonly undo: "failures";
-      readonly process: ProcessId;
-      readonly prefix: string;
-      readonly points: readonly string[];
-    }
-  | { readonly undo: "unmount"; readonly path: string }
   /** Deletes the packet filters of kvtest from the network namespace of this process. */
   | { readonly undo: "firewall" }
   /** Removes the queueing discipline of kvtest from a network device. */
@@ -136,13 +128,6 @@ const path = z.string().startsWith("/");
 const undo = z.discriminatedUnion("undo", [
   z.object({ undo: z.literal("continue"), processes }),
   z.object({ undo: z.literal("end"), processes }),
-  z.object({
-    undo: z.literal("failures"),
-    process: processId,
-    prefix: z.string(),
-    points: z.array(z.string()).readonly(),
-  }),
-  z.object({ undo: z.literal("unmount"), path }),
   z.object({ undo: z.literal("firewall") }),
   z.object({ undo: z.literal("traffic-control"), device: z.string().regex(/^[^\s/]{1,15}$/) }),
   z.object({ undo: z.literal("file"), path, copy: path }),

@@ -133,7 +133,6 @@ export class Cluster implements TestCluster {
         processes: () => runners[spec.index]!.processes.processes(),
         ready: () => nodes[spec.index]?.ready ?? null,
         journal: journal ?? NO_UNDO_JOURNAL,
-        logFile: logFileOf(spec.name),
       }),
     ).catch(async (error: unknown) => {
       await network.close();

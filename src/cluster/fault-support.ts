@@ -2,12 +2,9 @@
 
 import { BUILT_IN_KINDS } from "../../nemesis/fault.js";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
-import { FAILING_CALL_FAILURES } from "../../nemesis/host/failing-calls.js";
 import { findFaketime } from "../../nemesis/host/faketime.js";
 import { FILE_DAMAGES } from "../../nemesis/host/files.js";
-import { findExecutable } from "../../nemesis/host/run-program.js";
 import { explainNoDiskFaults } from "../../nemesis/host/faulty-disk.js";
-import { SMALL_DISK_FAILURES } from "../../nemesis/host/small-disk.js";
 import type { FaultKind, FaultSupport } from "../../nemesis/index.js";
 import { explainMissingKind } from "../../nemesis/inject/capabilities.js";
 import { NETEM_DISTRIBUTIONS } from "../../nemesis/network/traffic-control.js";
@@ -15,10 +12,9 @@ import { CUT_MODES } from "../../nemesis/system.js";
 import type { NetworkKind } from "../core/network.js";
 import type { NodeAction } from "./launch.js";
 
-/** How clock faults and disk errors are injected into the nodes of an external database. Absent: they cannot be. */
+/** How clock faults are injected into the nodes of an external database. Absent: they cannot be. */
 export interface ExternalHardware {
   readonly clock?: "libfaketime";
-  readonly disk?: "libfiu" | "tmpfs";
 }
 
 interface ProcessSupportOptions {
@@ -94,17 +90,14 @@ export function describeAttachedSupport(actions: readonly NodeAction[], hasLeade
 function describeHardware({ network, hardware, hasOwnFiles }: ProcessSupportOptions): PartSupport {
   if (hardware === "reference") return { kinds: ["clock", "disk", "damage", "wipe"] };
   if (network === "hosts") return { kinds: ["wipe"] };
-  const explainUndeclared = (part: string): string =>
+  const undeclared =
     hasOwnFiles === true
       ? "no library can be loaded into the programs of a container image"
-      : `the database definition has no hardware.${part}`;
-  const { clock, disk } = hardware;
-  const noSlowDisk = explainNoDiskFaults();
-  const noClock = clock === undefined ? explainUndeclared("clock") : explainMissingTool(clock);
-  const noErrors = disk === undefined ? explainUndeclared("disk") : null;
-  const noDisk = disk === undefined ? noSlowDisk && `${noErrors}; ${noSlowDisk}` : explainMissingTool(disk);
-  const noPowerFailure = disk === "tmpfs" ? "an in-memory disk cannot lose unsynced writes only" : explainNoDataDisk();
-  const errors = disk === undefined ? [] : disk === "libfiu" ? FAILING_CALL_FAILURES : SMALL_DISK_FAILURES;
+      : "the database definition has no hardware.clock";
+  const uninstalled = findFaketime() === null ? "libfaketime is not installed" : null;
+  const noClock = hardware.clock === undefined ? undeclared : uninstalled;
+  const noDisk = explainNoDiskFaults();
+  const noPowerFailure = explainNoDataDisk();
   return {
     kinds: [
       ...(noClock === null ? ["clock" as const] : []),
@@ -113,29 +106,10 @@ function describeHardware({ network, hardware, hasOwnFiles }: ProcessSupportOpti
       "wipe",
     ],
     damages: noPowerFailure === null ? [...FILE_DAMAGES, "lose-unsynced"] : FILE_DAMAGES,
-    ...(noDisk === null && { diskFailures: noSlowDisk === null ? [...errors, "slow"] : errors }),
     reasons: {
       ...(noClock !== null && { clock: `${explainMissingKind("clock")} (${noClock})` }),
       ...(noDisk !== null && { disk: `${explainMissingKind("disk")} (${noDisk})` }),
     },
-    optionReasons: {
-      ...(noErrors !== null && { full: noErrors, "read-only": noErrors, errors: noErrors }),
-      ...(noSlowDisk !== null && { slow: noSlowDisk }),
-      ...(noPowerFailure !== null && { "lose-unsynced": noPowerFailure }),
-    },
+    optionReasons: noPowerFailure === null ? {} : { "lose-unsynced": noPowerFailure },
   };
 }
-
-/** Why this machine cannot inject faults with this tool; null: it can. */
-function explainMissingTool(tool: NonNullable<ExternalHardware["clock" | "disk"]>): string | null {
-  if (tool === "libfaketime") return findFaketime() === null ? "libfaketime is not installed" : null;
-  if (tool === "libfiu")
-    return findExecutable("fiu-run") === null || findExecutable("fiu-ctrl") === null ? "libfiu is not installed" : null;
-  return process.platform === "linux" ? null : "mounting an in-memory disk requires Linux";
-}
-
-/** For nodes whose disk faults need libfiu. `faults`: the kinds of a test. */
-export const findPreloadConflict = (faults: readonly string[]): readonly string[] =>
-  faults.includes("clock") && faults.includes("disk")
-    ? ["clock, disk: libfaketime and libfiu cannot be loaded into the same program; use separate tests"]
-    : [];

@@ -60,22 +60,14 @@ export type AfterStart = Pick<LaunchTemplate, "peer" | "separator"> &
 export type ReadyCheck = "tcp" | { readonly http: string } | ((at: Address) => Promise<boolean>);
 
 /**
- * Which hardware faults can be injected into a node, and how. Processes, links, a slow disk and the files of a stopped
- * node need no configuration. libfaketime and libfiu are loaded with LD_PRELOAD, so the program must be dynamically linked.
+ * Which hardware faults can be injected into a node, and how. Processes, links, the disk and the files of a stopped
+ * node need no configuration. libfaketime is loaded with LD_PRELOAD, so the program must be dynamically linked.
  */
 export interface HardwareAccess<Probe = (at: Address, timeoutMs: number) => Promise<number>> {
   /** Wall clock. Has no effect on programs that do not read the time through the C library, such as those in Go. */
   readonly clock?: "libfaketime";
   /** The clock as the node reads it. Without this, kvtest cannot confirm that a clock fault took effect. */
   readonly readClock?: Probe;
-  /**
-   * libfiu: calls fail as on a full, read-only or broken disk; `write` calls on sockets fail too. tmpfsMb: the data
-   * directory is an in-memory file system of this size (in units of 2^20 bytes) that can be filled; requires namespaces
-   * or root.
-   */
-  readonly disk?: "libfiu" | { readonly tmpfsMb: number };
-  /** For libfiu: the number of disk calls that have failed so far. Default: the number of log lines that report such errors. */
-  readonly diskHits?: Probe;
 }
 
 export const NODE_ACTIONS = ["kill", "start", "pause", "resume"] as const;

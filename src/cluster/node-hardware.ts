@@ -31,7 +31,6 @@ export interface NodeHardwareOptions {
   /** The latest ready line of the node. */
   readonly ready: () => ReadyLine | null;
   readonly journal: UndoJournal;
-  readonly logFile: string;
 }
 
 /** Hardware of nodes whose launch command does not change, because they need no LD_PRELOAD wrapper. */

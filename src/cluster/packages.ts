@@ -20,7 +20,6 @@ const PACKAGES: { readonly [what: string]: { readonly [manager in PackageManager
   iproute2: { dnf: "iproute-tc", brew: null },
   nftables: { brew: null },
   libfaketime: { "apt-get": "faketime" },
-  libfiu: { "apt-get": "fiu-utils", dnf: null, apk: null, pacman: null, brew: null },
   slirp4netns: { brew: null },
   strace: { brew: null },
   chromium: { brew: "--cask chromium" },

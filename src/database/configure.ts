@@ -205,13 +205,9 @@ export function describeDefinitionSupport(
 const hasOwnFiles = (definition: DatabaseDefinition): boolean =>
   (definition.image !== undefined && definition.bin === undefined) || hasContainers(definition);
 
-export function describeHardware(definition: DatabaseDefinition): ExternalHardware {
-  const { clock, disk } = definition.hardware ?? {};
-  const canPreload = !hasOwnFiles(definition);
-  return {
-    ...(clock !== undefined && canPreload && { clock }),
-    ...(disk !== undefined && (disk !== "libfiu" || canPreload) && { disk: disk === "libfiu" ? disk : "tmpfs" }),
-  };
+function describeHardware(definition: DatabaseDefinition): ExternalHardware {
+  const { clock } = definition.hardware ?? {};
+  return hasOwnFiles(definition) ? {} : { clock };
 }
 
 export function describePromises(definition: DatabaseDefinition, nodes: readonly string[]): Promised {

@@ -3,7 +3,6 @@
 import type { DataCoverage, Finding } from "../../checker/run/run-record.js";
 import { SHAPE_NAMES, type ShapeName } from "../../checker/shapes.js";
 import { describePlacement } from "../cluster/cluster.js";
-import { findPreloadConflict } from "../cluster/fault-support.js";
 import { listMissing } from "../cluster/packages.js";
 import type {
   Choices,
@@ -31,7 +30,6 @@ import {
   placeNodes,
   describeDefinitionSupport,
   describePromises,
-  describeHardware,
 } from "./configure.js";
 import { HeldLocks } from "./held-locks.js";
 import { ClientProcesses } from "./program-client.js";
@@ -92,8 +90,6 @@ function configure(
     defaults,
     campaign: written.campaign ?? {},
     guarantees: () => ({ meanings, ...listPromises(chosen) }),
-    findProblems: ({ nemesis }) =>
-      describeHardware(written).disk === "libfiu" ? findPreloadConflict(nemesis.faults) : [],
     async prepare(say) {
       const refuse = (problems: readonly string[]) => new UsageError("this machine cannot run the test:", problems);
       for (const note of written.notes ?? []) say(note);

@@ -121,12 +121,6 @@ const reading = z.union(
 const hardware = z.strictObject({
   clock: z.literal("libfaketime").exactOptional(),
   readClock: reading.exactOptional(),
-  disk: z
-    .union([z.literal("libfiu"), z.strictObject({ tmpfsMb: z.number().min(1) })], {
-      error: 'expected "libfiu" or { tmpfsMb: 64 }',
-    })
-    .exactOptional(),
-  diskHits: reading.exactOptional(),
 } satisfies FieldsOf<HardwareFaultConfig>);
 const word = z
   .union([z.string(), z.number(), z.boolean()], 'expected text (a placeholder needs quotes: "{port}")')

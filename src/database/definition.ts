@@ -105,7 +105,7 @@ export interface DatabaseDefinition<F extends string = never> extends ClusterDef
    * faults. Default: namespaces where they are possible, otherwise links.
    */
   readonly network?: NetworkKind;
-  /** Default: only faults in the files of a stopped node. */
+  /** Default: no clock faults. */
   readonly hardware?: HardwareFaultConfig;
   /** Returns the name of the current leader, so that faults can target it. A name: the leader is fixed. */
   readonly leader?: string | ((nodes: readonly NamedAddress[]) => Promise<string | null>);

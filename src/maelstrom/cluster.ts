@@ -73,7 +73,7 @@ const SILENCE_TIMEOUT_MS = 10_000;
 /** Per operation and pair of nodes. Flooding with an acknowledgement for each message needs about two. */
 const MESSAGES_MAX = 100;
 
-const HARDWARE = { clock: "libfaketime", disk: "libfiu" } as const;
+const HARDWARE = { clock: "libfaketime" } as const;
 
 /** The simulated network carries messages, not bytes. */
 const BYTE_FAULTS: readonly FaultKind[] = ["bandwidth"];
@@ -296,7 +296,7 @@ export class MaelstromCluster implements TestCluster {
       const spec = { name, index, host: "", port: 0, dataDir: this.#dataDir(name), peers: [] };
       const pid = (): number | null => this.#node(name).pid;
       const processes = () => this.#node(name).group.processes();
-      const host = { pid, processes, ready: () => null, journal, logFile: this.#logFile(name) };
+      const host = { pid, processes, ready: () => null, journal };
       this.#hardware.set(name, await openExternalHardware({ ...host, spec, config: HARDWARE, faultKinds, dir, seed }));
     }
   }

@@ -4,7 +4,6 @@ import { accessSync, constants, existsSync } from "node:fs";
 import { basename, delimiter, join, resolve } from "node:path";
 import { invalidValue, toKebabCase, formatDuration } from "../../checker/base/text.js";
 import { levelProblems } from "../../checker/isolation/levels.js";
-import { findPreloadConflict } from "../cluster/fault-support.js";
 import { NodeFiles } from "../cluster/node-files.js";
 import { NodeStartError } from "../cluster/node.js";
 import type { Database, ClusterClients } from "../core/database.js";
@@ -108,7 +107,6 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
         ),
         campaign: {},
         guarantees: () => ({}),
-        findProblems: ({ nemesis }) => findPreloadConflict(nemesis.faults),
         async start({ test, dir, journal, faults, observer: runObserver }) {
           // One of `workloads`.
           const workload: MaelstromWorkload = MAELSTROM_WORKLOADS[test.workload.name as MaelstromWorkloadName];

@@ -49,9 +49,7 @@ test("a missing program is reported with its consequences and the command that i
   expect([exitCode, report.healthy]).toEqual([0, true]);
   for (const name of [
     "libfaketime",
-    "slow disks",
-    "libfiu",
-    "small disks",
+    "disk faults",
     "power failures",
     "container images",
     "downloads in builds",
@@ -74,9 +72,8 @@ test("an installed program that does not work is reported as broken", async () =
   const { report } = await doctor({
     etcd: "echo etcd Version: 3.5.0",
     "redis-server": "echo cannot open shared object >&2; exit 127",
-    // These wrappers start the program, but change neither its clock nor its system calls.
+    // This wrapper starts the program, but does not change its clock.
     faketime: 'shift 2; exec "$@"',
-    "fiu-run": 'shift 3; exec "$@"',
     setpriv: 'shift 2; exec "$@"',
     strace: 'echo "strace: ptrace(PTRACE_TRACEME, ...): Operation not permitted" >&2; exit 1',
     chromium: "echo Chromium 1.2.3",
@@ -89,13 +86,9 @@ test("an installed program that does not work is reported as broken", async () =
     status: "broken",
     detail: expect.stringContaining("the clock stayed in 20") as never,
   });
-  expect(getFinding(report, "libfiu")).toMatchObject({
+  expect(getFinding(report, "disk faults")).toMatchObject({
     status: "broken",
-    detail: expect.stringContaining("the calls did not fail") as never,
-  });
-  expect(getFinding(report, "slow disks")).toMatchObject({
-    status: "broken",
-    detail: expect.stringMatching(/requires ptrace, which is denied.*SYS_PTRACE/) as never,
+    detail: expect.stringMatching(/require ptrace, which is denied.*SYS_PTRACE/) as never,
   });
   expect(getFinding(report, "Chromium")).toMatchObject({ status: "ok", detail: "Chromium 1.2.3" });
 });
@@ -108,9 +101,7 @@ test("on macOS, features that require Linux are reported without an install comm
     [
       "network namespaces",
       "libfaketime",
-      "slow disks",
-      "libfiu",
-      "small disks",
+      "disk faults",
       "power failures",
       "container images",
       "downloads in builds",
@@ -138,10 +129,10 @@ test("install commands use the package manager of the system", () => {
   expect(packageManagerOf("ID=plan9")).toBeNull();
   expect(detectPackageManager(null, "linux")).toBeNull();
   expect(detectPackageManager(null, "darwin")).toBe("brew");
-  expect(installCommand("libfiu", "apt-get", true)).toBe("apt-get install -y fiu-utils");
+  expect(installCommand("libfaketime", "apt-get", true)).toBe("apt-get install -y faketime");
   expect(installCommand("iproute2", "dnf", false)).toBe("sudo dnf install -y iproute-tc");
   expect(installCommand("etcd", "brew", false)).toBe("brew install etcd");
-  expect(installCommand("libfiu", "brew", false)).toContain("not packaged");
+  expect(installCommand("strace", "brew", false)).toContain("not packaged");
   expect(installCommand("redis", null, false)).toContain("package manager");
 });
 

@@ -133,7 +133,7 @@ test("heal reverts and lists the faults of a run, and has nothing to do the seco
   const processes = [{ pid, startTicks }];
   writeAbandonedJournal(run, [
     { undo: "continue", processes },
-    { undo: "unmount", path: join(run, "never mounted") },
+    { undo: "file", path: join(run, "never damaged"), copy: join(run, "no copy") },
   ]);
   process.kill(pid, "SIGSTOP");
   const first = await kvtest(["nemesis", "heal", run]);
@@ -149,9 +149,9 @@ test("heal reverts and lists the faults of a run, and has nothing to do the seco
 test("heal lists the faults of a running kvtest, but does not revert them", async () => {
   const run = freshDir();
   const { journal, close } = await createJournal(run);
-  const entry = journal.begin({ undo: "unmount", path: join(run, "data") });
+  const entry = journal.begin({ undo: "file", path: join(run, "data"), copy: join(run, "copy") });
   const { exitCode, stdout } = await kvtest(["nemesis", "heal", run]);
-  expect([exitCode, stdout]).toEqual([254, expect.stringContaining(`in effect: unmount ${join(run, "data")}`)]);
+  expect([exitCode, stdout]).toEqual([254, expect.stringContaining(`in effect: restore ${join(run, "data")}`)]);
   expect(stdout).toContain("1 still in effect");
   journal.end(entry);
   close();

@@ -1,7 +1,7 @@
 /** External databases in private namespaces, as an ordinary user. */
 
 import { spawn } from "node:child_process";
-import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { readlink } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -49,7 +49,7 @@ test.runIf(HAS_NAMESPACES).each([
 });
 
 test.runIf(HAS_NAMESPACES)("nobody else can connect, and SIGKILL during faults leaves nothing", async () => {
-  const dir = defineStore("0.0.0.0", { hardware: { disk: { tmpfsMb: 4 } } });
+  const dir = defineStore("0.0.0.0");
   const faults =
     "at 0s pause n2 for 100s; at 0s isolate n3 for 100s; at 0s disk n3 full for 100s; at 0s disk n1 slow=write/50ms for 100s";
   const running = kvtestAsUser([...RUN, "--time-limit", "120", "--faults", faults], dir);
@@ -64,7 +64,7 @@ test.runIf(HAS_NAMESPACES)("nobody else can connect, and SIGKILL during faults l
       .toBe(true);
     await expect.poll(async () => (await listRun()).map(({ name }) => name)).toContain("strace");
     const processes = await listRun();
-    // A short-lived process, such as the one that fills the disk, may have ended since it was listed.
+    // A short-lived process may have ended since it was listed.
     const networks = await Promise.all(
       processes.map(({ pid }) => readlink(`/proc/${pid}/ns/net`).catch(() => "ended")),
     );
@@ -78,7 +78,7 @@ test.runIf(HAS_NAMESPACES)("nobody else can connect, and SIGKILL during faults l
     running.kill("SIGKILL");
     // Namespaces end with their last process, and take their mounts and rules with them.
     await expect.poll(async () => (await Promise.all(processes.map(isAlive))).filter(Boolean)).toEqual([]);
-    expect(readdirSync(join(dir, "runs/latest/data/n3"))).toEqual([]);
+    expect(readFileSync("/proc/self/mounts", "utf8")).not.toContain(dir);
   } finally {
     running.kill("SIGKILL");
   }

@@ -26,6 +26,14 @@ test.skipIf(missingFor("etcd"))(
   },
 );
 
+test.skipIf(missingFor("etcd"))("a full disk reaches etcd, which is written in Go, without root", async () => {
+  const flags = ["--db", "etcd", "--time-limit", "8", "--faults", "at 1s disk n2 full for 3s"];
+  const { dir, status, because } = await repeatUntil(isDecided, (seed) => runDatabaseAsUser(seed, ...flags), 1);
+  expect(status, because).toBe("valid");
+  expect(readFileSync(join(dir, "history.jsonl"), "utf8")).toMatch(/n2 had [1-9]\d* disk calls affected/);
+  expect(readFileSync(join(dir, "logs/n2.log"), "utf8")).toContain("no space left on device");
+});
+
 test.skipIf(missingFor("redis"))("Redis loses acknowledged writes when its primary is partitioned", async () => {
   const flags = [
     "--db",

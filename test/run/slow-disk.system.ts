@@ -69,7 +69,7 @@ test.runIf(canRun)("without strace, a slow disk is refused before anything start
     PATH: dir,
   });
   expect(exitCode, output).toBe(254);
-  expect(output).toContain("a slow disk requires strace, which is not installed");
+  expect(output).toContain("disk faults require strace, which is not installed");
 });
 
 test.runIf(canRun)("data lost by damage counts against a store only if that is expected", async () => {

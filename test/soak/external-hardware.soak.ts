@@ -7,7 +7,6 @@ import { execa } from "execa";
 import { describe, expect, test } from "vitest";
 import { findFaketime } from "../../nemesis/host/faketime.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import { listJournals } from "../../src/run/journals.js";
 import { repeatUntil, freshDir, kvtest, listProcesses, program, repoRoot, until } from "../cli/kvtest.js";
 
 /** Whether to skip tests that need a missing program or permission. CI has everything installed and skips nothing. */
@@ -18,8 +17,7 @@ function mustSkip(what: string, isMissing: boolean): boolean {
 }
 const noPython = mustSkip("python3", findExecutable("python3") === null);
 const noClock = mustSkip("libfaketime", findFaketime() === null) || noPython;
-const noCalls = mustSkip("libfiu", findExecutable("fiu-run") === null) || noPython;
-const noMount = mustSkip("the permission to mount", process.getuid?.() !== 0) || noPython;
+const noCalls = mustSkip("strace", findExecutable("strace") === null) || noPython;
 
 interface ProjectOptions {
   readonly hardware?: object;
@@ -88,9 +86,6 @@ async function runProject(options: ProjectOptions, seed: number): Promise<Projec
 }
 
 const CLOCK = { clock: "libfaketime", readClock: { http: "/clock", value: "/ms" } };
-const CALLS = { disk: "libfiu", diskHits: { http: "/failures" } };
-
-const mounts = (): string => readFileSync("/proc/self/mounts", "utf8");
 
 /** All process ids of the node during a run. */
 const readPids = (run: string): readonly string[] =>
@@ -132,29 +127,18 @@ describe.skipIf(noClock)("clocks by libfaketime", () => {
   });
 });
 
-describe.skipIf(noCalls)("disks by libfiu", () => {
+describe.skipIf(noCalls)("failing disks", () => {
   const failing = { nemesis: "disk", set: ["disk.failures=full,read-only,errors", "disk.rate=0.9..1"] };
 
-  test("are counted by the node, and a store that handles the errors is valid", async () => {
-    const { verdict, because, ends, dir } = await runUntil("valid", { hardware: CALLS, run: failing });
+  test("are counted, and a store that handles the errors is valid", async () => {
+    const { verdict, because, ends } = await runUntil("valid", { run: failing });
     expect(verdict, because).toBe("valid");
     expect(ends.length).toBeGreaterThan(0);
     for (const end of ends) expect(end).toMatch(/"effective":true.*n1 had \d+ disk calls affected/);
-    expect(readdirSync(join(dir, "hardware/nodes/n1"))).toEqual([]);
-  });
-
-  test("are detected in the node's log without diskHits", async () => {
-    // Writes to the log fail as well, so the fault affects only fsync.
-    const run = { ...failing, faults: "fsync.yaml" };
-    const dir = project({ hardware: { disk: "libfiu" }, run: { ...run, nemesis: undefined, set: undefined } });
-    writeFileSync(join(dir, "fsync.yaml"), "- at 1s disk n1 errors=fsync for 1s\n");
-    const { stdout, stderr } = await kvtest(["ci", "--json"], dir);
-    expect(JSON.parse(stdout || "{}"), stderr).toMatchObject({ passed: 1 });
   });
 
   test("cause violations in a store that ignores the errors", async () => {
     const { verdict, because } = await runUntil("invalid", {
-      hardware: CALLS,
       flags: ["--ignore-disk-errors"],
       run: failing,
     });
@@ -162,23 +146,11 @@ describe.skipIf(noCalls)("disks by libfiu", () => {
   });
 });
 
-test.skipIf(noMount)("a small disk fills up, is emptied again, and is unmounted after the run", async () => {
-  const { verdict, because, ends, dir } = await runUntil("valid", {
-    hardware: { disk: { tmpfsMb: 4 } },
-    run: { nemesis: "disk", set: "disk.failures=full" },
-  });
-  expect(verdict, because).toBe("valid");
-  expect(ends.length).toBeGreaterThan(0);
-  for (const end of ends) expect(end).toContain('"effective":true');
-  expect(readFileSync("/proc/self/mounts", "utf8")).not.toContain(dir);
-  expect(listJournals(dir)).toEqual([]);
-});
-
-test.skipIf(noMount || noClock)(
-  "after kvtest is killed during a run, heal leaves no mount, no shared memory and no node",
+test.skipIf(noCalls || noClock)(
+  "after kvtest is killed during a run, heal leaves no shared memory and no node",
   async () => {
     const run = { nemesis: "clock,disk", set: "disk.failures=full", timeLimit: "20s", nemesisInterval: "1s" };
-    const dir = project({ hardware: { ...CLOCK, disk: { tmpfsMb: 4 } }, run });
+    const dir = project({ hardware: CLOCK, run });
     const harness = spawn(process.execPath, [program, "ci", "--verbose"], {
       cwd: dir,
       stdio: ["ignore", "ignore", "pipe"],
@@ -194,7 +166,6 @@ test.skipIf(noMount || noClock)(
     const [name = ""] = readdirSync(join(dir, "runs")).filter((one) => !["latest", "index.html"].includes(one));
     const pids = readPids(join(dir, "runs", name));
     harness.kill("SIGKILL");
-    expect(mounts()).toContain(dir);
     await until(
       "the guardian has killed the node",
       () => listProcesses(dir),
@@ -202,7 +173,6 @@ test.skipIf(noMount || noClock)(
     );
     const healed = await kvtest(["nemesis", "heal", join("runs", name)], dir);
     expect(healed.exitCode, healed.stdout + healed.stderr).toBe(0);
-    expect(mounts()).not.toContain(dir);
     expect(findSharedMemory(pids)).toEqual([]);
   },
 );
@@ -230,35 +200,25 @@ const expectRejected = async (
 
 describe("unsupported faults are rejected with a reason before the start", () => {
   test("hardware faults that the database does not declare", async () => {
-    const errors = await expectRejected({ run: { nemesis: "clock,disk", set: "disk.failures=full" } });
+    const errors = await expectRejected({ run: { nemesis: "clock" } });
     expect(errors).toContain(
-      "notebook: clock: no way to set the clock of a node (the database definition has no hardware.clock)",
-    );
-    expect(errors).toContain("hardware.disk");
-  });
-
-  test("a library that is not installed", async () => {
-    expect(await expectRejected({ hardware: CALLS, run: { nemesis: "disk" } }, { PATH: "/nowhere" })).toContain(
-      "libfiu is not installed",
+      "tests[0].run: clock: no way to set the clock of a node (the database definition has no hardware.clock)",
     );
   });
 
-  test.skipIf(noCalls)("an unsupported disk failure, and two incompatible libraries", async () => {
-    const errors = { nemesis: "disk", set: "disk.failures=errors" };
-    expect(await expectRejected({ hardware: { disk: { tmpfsMb: 4 } }, run: errors })).toContain(
-      "unsupported disk failure: errors (supported: full, slow)",
+  test("a program that is not installed", async () => {
+    expect(await expectRejected({ run: { nemesis: "disk" } }, { PATH: "/nowhere" })).toContain(
+      "disk faults require strace",
     );
+  });
+
+  test("a power failure without the programs for it", async () => {
     const torn = { nemesis: "damage", set: "damage.kinds=lose-unsynced" };
     expect(await expectRejected({ run: torn }, { PATH: "/nowhere" })).toContain("unsupported damage: lose-unsynced");
-    if (noClock) return;
-    const both = { nemesis: "clock,disk" };
-    expect(await expectRejected({ hardware: { ...CLOCK, ...CALLS }, run: both })).toContain(
-      "cannot be loaded into the same program",
-    );
   });
 
   test("an invalid hardware definition", async () => {
-    const errors = await expectRejected({ hardware: { clock: "sundial", disk: { tmpfsMb: 0 } }, run: {} });
+    const errors = await expectRejected({ hardware: { clock: "sundial" }, run: {} });
     expect(errors).toContain("hardware");
   });
 });

@@ -1,4 +1,4 @@
-/** Reads a number from a node, such as its clock or its count of disk errors. */
+/** Reads a number from a node, such as its clock. */
 
 import type { Json } from "../../../checker/history/event.js";
 import type { HardwareAccess } from "../../cluster/launch.js";
@@ -13,10 +13,9 @@ import type { HttpRequest } from "./http.js";
 export type Probe = { readonly http: string; readonly value?: string } | ((at: Address) => Promise<number>);
 
 /** The same configuration, with a function for each probe. */
-export const compileProbes = ({ readClock, diskHits, ...rest }: HardwareAccess<Probe> = {}): HardwareAccess => ({
+export const compileProbes = ({ readClock, ...rest }: HardwareAccess<Probe> = {}): HardwareAccess => ({
   ...rest,
   ...(readClock !== undefined && { readClock: (at, timeoutMs) => readProbe(readClock, at, timeoutMs) }),
-  ...(diskHits !== undefined && { diskHits: (at, timeoutMs) => readProbe(diskHits, at, timeoutMs) }),
 });
 
 /** @throws when the node does not answer in time, or the answer is no number */

@@ -55,9 +55,7 @@ const LINUX_ONLY = {
   "network namespaces":
     "partitions cut only the links to {peers}, and databases that need their own addresses cannot run",
   libfaketime: "no clock faults in external databases",
-  "slow disks": "no slow disks of external databases",
-  libfiu: "no disk errors in external databases",
-  "small disks": "no full disks of external databases",
+  "disk faults": "no slow, full or failing disks of external databases",
   "power failures": "no loss of writes that external databases have not synced",
   "container images": "no databases that are not installed (--db-image)",
   "downloads in builds": "RUN lines of a Dockerfile have no network, unless podman or Docker builds it",
@@ -93,9 +91,7 @@ export async function checkEnvironment(db: string | null): Promise<readonly Envi
     ["root", "useful", () => root(isRoot)],
     ["network namespaces", network === "namespaces" ? "needed" : "useful", () => namespaces(obstacle)],
     ["libfaketime", "useful", () => faketime(install("libfaketime"))],
-    ["slow disks", "useful", () => slowDisks(install("strace"))],
-    ["libfiu", "useful", () => failingCalls(install("libfiu"))],
-    ["small disks", "useful", () => smallDisks(isRoot, install("util-linux"))],
+    ["disk faults", "useful", () => diskFaults(install("strace"))],
     ["power failures", "useful", () => powerFailures(install("e2fsprogs"))],
     ["container images", "useful", () => containerImages(install("podman"))],
     ["downloads in builds", "useful", () => buildNetwork(install("slirp4netns"))],
@@ -277,8 +273,8 @@ async function faketime(install: string): Promise<Found> {
 }
 
 /** Checks that a call of a running program is really delayed. */
-async function slowDisks(install: string): Promise<Found> {
-  const impact = LINUX_ONLY["slow disks"];
+async function diskFaults(install: string): Promise<Found> {
+  const impact = LINUX_ONLY["disk faults"];
   const detail = explainNoDiskFaults();
   if (detail !== null && findExecutable("strace") === null) return { status: "missing", detail, impact, install };
   if (detail !== null) return { status: "broken", detail, impact, install: null };
@@ -310,35 +306,6 @@ async function slowDisks(install: string): Promise<Found> {
     writer.release();
     rmSync(dir, { recursive: true, force: true });
   }
-}
-
-/** Checks that a call really fails, because libfiu can fail silently. */
-async function failingCalls(install: string): Promise<Found> {
-  const impact = LINUX_ONLY.libfiu;
-  const reads = ["fiu-run", "-x", "-c", "enable name=posix/io/rw/read,failinfo=5", "cat", "/dev/null"];
-  if ((await runProgram(["fiu-run", "-h"])).status === "missing")
-    return { status: "missing", detail: "not found", impact, install };
-  const { out } = await runProgram(reads);
-  if (/Input\/output error/i.test(out)) return available("makes calls of a process fail");
-  return { status: "broken", detail: `the calls did not fail: ${out}`, impact, install };
-}
-
-/** Uses a new mount namespace, so that nothing is left mounted. */
-async function smallDisks(isRoot: boolean, install: string): Promise<Found> {
-  const script =
-    "mount -t tmpfs -o size=64k kvtest /mnt && ! head -c 100000 /dev/zero 2>/dev/null > /mnt/full && echo full";
-  const { status, out } = await runProgram([
-    "unshare",
-    ...(isRoot ? [] : ["--user", "--map-root-user"]),
-    "--mount",
-    "sh",
-    "-c",
-    script,
-  ]);
-  if (status === "ok") return available("fill up");
-  const impact = LINUX_ONLY["small disks"];
-  if (status === "missing") return { status, detail: out, impact, install };
-  return { status: "broken", detail: out, impact, install: null };
 }
 
 function powerFailures(install: string): Found {

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
+import type { DiskFailure } from "../../../nemesis/faults/disk.js";
 import { readProcessId } from "../../../nemesis/host/processes.js";
 import { createFaultyDisk, explainNoDiskFaults } from "../../../nemesis/host/faulty-disk.js";
 import { freshDir } from "../../cli/kvtest.js";
@@ -115,4 +116,36 @@ test.runIf(canRun).each([
   await node.disk.setDisk(FOREVER);
   node.send(command);
   await expect.poll(() => node.disk.diskHits("slow")).toBeGreaterThan(0);
+});
+
+/** Each is a command that makes one kind of call on the file `wal`. It prints "ok", or the name of the error. */
+const CALLS = ["syswrite($f, 1)", "sysread($f, $_, 1)", "$f->sync"].map(
+  (call) => `perl -MIO::Handle -e 'open($f, "+<wal"); print defined(${call}) ? "ok" : grep { $!{$_} } keys %!'`,
+);
+
+test.runIf(canRun).each<[DiskFailure, string]>([
+  [{ kind: "full" }, "ENOSPC ok ok"],
+  [{ kind: "read-only" }, "EROFS ok ok"],
+  [{ kind: "errors", on: "write" }, "EIO ok ok"],
+  [{ kind: "errors", on: "read" }, "ok EIO ok"],
+  [{ kind: "errors", on: "fsync" }, "ok ok EIO"],
+])("with %j a write, a read and a sync give %s, and the failed call is counted", async (failure, results) => {
+  const node = createNode();
+  const tryCalls = async (): Promise<string> => {
+    await node.run(`echo ${CALLS.map((call) => `$(${call})`).join(" ")} >../results`);
+    return node.read("../results").trim();
+  };
+  await node.disk.setDisk(failure);
+  expect(await tryCalls()).toBe(results);
+  await node.disk.setDisk(null);
+  expect(await tryCalls()).toBe("ok ok ok");
+  expect([await node.disk.diskHits(failure.kind), await node.disk.diskHits("slow")]).toEqual([1, 0]);
+});
+
+test.runIf(canRun)("with a probability of one third, every third write fails and has no effect", async () => {
+  const node = createNode();
+  await node.disk.setDisk({ kind: "errors", on: "write", probability: 0.33 });
+  await node.run(`perl -e 'open($f, ">>wal"); syswrite($f, $_) for 1..9'`);
+  await node.disk.setDisk(null);
+  expect([node.read("wal"), await node.disk.diskHits("errors")]).toEqual(["124578", 3]);
 });

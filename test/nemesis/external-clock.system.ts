@@ -1,24 +1,19 @@
-/** Clock and disk faults of external programs: libfaketime, libfiu, small tmpfs. */
+/** Clock faults of external programs, by libfaketime. */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { createServer, type Socket } from "node:net";
 import { createInterface } from "node:readline";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { createFakeClock, findFaketime, removeFaketimeFiles } from "../../nemesis/host/faketime.js";
-import { createFailingCalls } from "../../nemesis/host/failing-calls.js";
-import { openSmallDisk } from "../../nemesis/host/small-disk.js";
-import type { DiskFailure } from "../../nemesis/faults/disk.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { createInjector } from "../../nemesis/inject/injector.js";
 import { heal } from "../../nemesis/heal.js";
 import type { InjectionResult, Target } from "../../nemesis/system.js";
-import { openUndoJournal, readUndoJournal } from "../../nemesis/host/undo-journal.js";
+import { openUndoJournal } from "../../nemesis/host/undo-journal.js";
 import { readProcessId } from "../../nemesis/host/processes.js";
-import { findExecutable } from "../../nemesis/host/run-program.js";
 import { waitUntil } from "./network/peers.js";
 
 /** Whether to skip tests that need a missing program or permission. CI has everything installed and skips nothing. */
@@ -28,8 +23,6 @@ function mustSkip(what: string, isMissing: boolean): boolean {
   return process.env["CI"] !== "true";
 }
 const noClock = mustSkip("libfaketime", findFaketime() === null);
-const noCalls = mustSkip("libfiu or python3", findExecutable("fiu-run") === null || findExecutable("python3") === null);
-const noMount = mustSkip("the permission to mount", process.getuid?.() !== 0);
 
 const folder = mkdtempSync(join(tmpdir(), "kvtest-foreign-"));
 const programs: Program[] = [];
@@ -67,47 +60,6 @@ function program(command: readonly string[], env: { readonly [name: string]: str
 
 /** Prints the time, ms. */
 const CLOCK = [process.execPath, "-e", 'process.stdin.on("data", () => console.log(Date.now()))'];
-/**
- * Writes, reads or syncs a file on request and reports the result. Uses recv and send, which libfiu's disk faults do
- * not affect.
- */
-const FILES = `
-import os, sys, errno, socket
-fd = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
-line = socket.socket(socket.AF_UNIX)
-line.connect(sys.argv[2])
-while True:
-    what = line.recv(100).decode()
-    if what == "": break
-    try:
-        if what == "write": os.pwrite(fd, b"x" * 4096, 0)
-        elif what == "append": os.lseek(fd, 0, 2); os.write(fd, b"x" * 4096)
-        elif what == "read": os.pread(fd, 1, 0)
-        else: os.fsync(fd)
-        result = "ok"
-    except OSError as error:
-        result = errno.errorcode[error.errno]
-    line.sendall(result.encode())
-`;
-
-/** Starts FILES and connects to it, by a path, because clients of other tests may still look for their node at a port. */
-async function fileProgram(wrap: readonly string[], path: string): Promise<Program> {
-  const server = createServer();
-  const address = `${path}.socket`;
-  await new Promise<void>((resolve) => server.listen(address, resolve));
-  const connected = once(server, "connection") as Promise<[Socket]>;
-  const { child } = program([...wrap, "python3", "-c", FILES, path, address]);
-  const [socket] = await connected;
-  server.close();
-  return {
-    child,
-    async ask(line) {
-      socket.write(line);
-      const [reply] = (await once(socket, "data")) as [Buffer];
-      return reply.toString();
-    },
-  };
-}
 
 type Done = Extract<InjectionResult, { kind: "done" }>;
 async function inject(target: Target, fault: Fault): Promise<Done> {
@@ -197,66 +149,3 @@ test.skipIf(noClock)("heal removes the shared memory that the fake clock of a ki
   expect((await heal(file))?.broken).toEqual([]);
   expect(left()).toEqual([]);
 });
-
-test.skipIf(noCalls)(
-  "system calls of a running external program fail with the requested error, and work again afterwards",
-  async () => {
-    let node: Program | null = null;
-    const file = join(folder, "journal.jsonl");
-    const journal = await openUndoJournal(file);
-    const disk = await createFailingCalls(join(folder, "fiu"), () => node?.child.pid ?? null, journal);
-    node = await fileProgram(disk.wrap, join(folder, "data"));
-    const running = node;
-    const call = (what: string): Promise<string> => running.ask(what);
-    const all = async (): Promise<readonly string[]> => [await call("write"), await call("read"), await call("fsync")];
-    expect(await all()).toEqual(["ok", "ok", "ok"]);
-    const failures: readonly (readonly [DiskFailure, readonly string[]])[] = [
-      [{ kind: "errors", on: "fsync" }, ["ok", "ok", "EIO"]],
-      [{ kind: "errors", on: "read" }, ["ok", "EIO", "ok"]],
-      [{ kind: "errors", on: "write" }, ["EIO", "ok", "ok"]],
-      [{ kind: "full" }, ["ENOSPC", "ok", "ok"]],
-      [{ kind: "read-only" }, ["EROFS", "ok", "ok"]],
-    ];
-    for (const [failure, answers] of failures) {
-      await disk.setDisk(failure);
-      expect(await all()).toEqual(answers);
-      expect(readUndoJournal(file).open).toHaveLength(1);
-      await disk.setDisk(null);
-      expect(await all()).toEqual(["ok", "ok", "ok"]);
-    }
-    await disk.setDisk({ kind: "errors", on: "fsync", probability: 0.5 });
-    const some: string[] = [];
-    for (let i = 0; i < 60; i++) some.push(await call("fsync"));
-    const failed = some.filter((result) => result === "EIO").length;
-    expect(failed).toBeGreaterThan(10);
-    expect(failed).toBeLessThan(50);
-    await expect(disk.setDisk({ kind: "slow", on: "fsync", delayMs: 1 })).rejects.toThrow("cannot make calls slow");
-    // As if kvtest were killed now: the fault stays active.
-    await disk.setDisk({ kind: "errors", on: "fsync" });
-    journal.close();
-    expect((await heal(file))?.broken).toEqual([]);
-    expect(await call("fsync")).toBe("ok");
-  },
-);
-
-test.skipIf(noMount)(
-  "a full small disk rejects writes of an external program, and has room again afterwards",
-  async () => {
-    const [path, file] = [join(folder, "small"), join(folder, "mounts.jsonl")];
-    const journal = await openUndoJournal(file);
-    const disk = await openSmallDisk(path, 1_000_000, journal);
-    const node = await fileProgram([], join(path, "data"));
-    expect(await node.ask("append")).toBe("ok");
-    const target: Target = { name: "n1", ...disk };
-    const done = await inject(target, { f: "disk", who: ["n1"], failure: { kind: "full" } });
-    expect(await node.ask("append")).toBe("ENOSPC");
-    await done.undo();
-    expect(await done.evidence()).toMatchObject({ effective: true });
-    expect(await node.ask("append")).toBe("ok");
-    node.child.kill("SIGKILL");
-    journal.close();
-    expect(readFileSync("/proc/self/mounts", "utf8")).toContain(path);
-    expect((await heal(file))?.broken).toEqual([]);
-    expect(readFileSync("/proc/self/mounts", "utf8")).not.toContain(path);
-  },
-);
