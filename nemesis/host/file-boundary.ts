@@ -5,13 +5,16 @@
  *     FOLDER/files/PATH    what the program has written to PATH (for a copy: the upper layer of overlayfs)
  *     FOLDER/work          what the kernel needs for that
  *     FOLDER/root          the root directory, in the mount namespace of the program only
+ *
+ * A read-only mount does not stop a connection to a Unix socket, and through it a program could change anything. An overlay does:
+ * it shows the name of a socket, but nothing listens there. So the files of this machine are shown through overlays.
  */
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import type { FileHandle } from "node:fs/promises";
-import { basename, dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { listUserOptions, USER_ID } from "./privileges.js";
 import { findExecutable } from "./run-program.js";
 
@@ -26,13 +29,15 @@ export interface FileBoundary {
   readonly cwd: string;
   /** Nothing is synced, which saves time if the files do not matter. The folder can then be used only once. Default: false. */
   readonly isVolatile?: boolean;
+  /** The sockets of this machine stay reachable, except in copies. Default: false. */
+  readonly keepsSockets?: boolean;
   /** mapped: the program sees itself as `USER_ID`. changed: it is that user, which needs root. Default: the current user. */
   readonly user?: "mapped" | "changed";
 }
 
 /**
  * empty: a folder of its own. absent: a file is left out. The others show `from` of this machine, by default at the same path.
- * copy: changes stay private. read: it cannot be changed. write: changes are real.
+ * copy: changes stay private. read: it cannot be changed. write: changes are real, and so are sockets.
  */
 export interface Mount {
   readonly kind: "empty" | "absent" | "copy" | "read" | "write";
@@ -40,23 +45,38 @@ export interface Mount {
   readonly from?: string;
 }
 
+/** Where this machine is mounted without its sockets, relative to FOLDER/work. */
+const MACHINE = "table/machine";
+
+/** The fields of a line of fstab(5). */
+type MountLine = readonly [source: string, target: string, type: string, options: string];
+
 /**
- * Arguments: the folder, a table as in fstab(5), the writable folders, "--", and the options of unshare with the command. All
- * mounts are made read-only first, so that no mistake and no link of an image can change anything outside.
+ * Arguments: the folder, three lists that end with "--", and the options of unshare with the command. The lists are the writable
+ * folders, the mounts that hide sockets, and the mounts of the root directory, the last two as lines of fstab(5).
+ *
+ * All mounts are made read-only first, so that no mistake and no link of an image can change anything outside. Some file systems
+ * take no overlay, such as FAT and those that this user may not enter. They have no sockets that the program could reach.
  */
 const ENTER = `
-folder=$1 table=$2
-shift 2
+folder=$1
+shift
 mount -n --all --types noproc -o remount,bind,ro 2>/dev/null || true
 while read -r _ _ _ _ path options rest; do
   case $options:$path:$rest in ro* | *:/proc/* | *"- proc "*) continue ;; esac
   [ ! -w "$(printf %b "$path")" ] || { echo "kvtest: cannot make $path read-only" >&2; exit 1; }
 done </proc/self/mountinfo
-while [ "$1" != -- ]; do mount -n --bind "$1" "$1"; mount -n -o remount,bind,rw "$1"; shift; done
+while [ "$1" != -- ]; do mount -n --rbind "$1" "$1"; mount -n -o remount,bind,rw "$1"; shift; done
 shift
 cd "$folder/work"
 mount -n -t tmpfs kvtest table
-printf '%s\\n' "$table" >table/fstab
+mkdir table/empty ${MACHINE}
+for name in sockets fstab; do
+  while [ "$1" != -- ]; do printf '%s\\n' "$1"; shift; done >table/$name
+  shift
+done
+mount -n --rbind --make-rprivate / ${MACHINE}
+mount -n --no-canonicalize --all --fstab table/sockets 2>/dev/null || true
 mount -n --no-canonicalize --all --fstab table/fstab ||
   { echo "kvtest: cannot keep files in $folder (expected Linux 5.13 and a local file system that is no overlay)" >&2; exit 1; }
 chmod -R u+rwX -- */work 2>/dev/null || true
@@ -72,9 +92,15 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
   for (const path of ["files", "root", "work/table"]) createFolder(folder, `/${path}`, owner);
   // It may have copies of private files.
   fs.chmodSync(files, 0o700);
-  const table: (readonly string[])[] = [];
+  const table: MountLine[] = [];
   const bind = (from: string, path: string, how = "rbind") =>
     table.push([from, join(root, path), "none", `${how},X-mount.mkdir`]);
+  const shown: string[] = [];
+  const show = (from: string, path: string): void => {
+    const source = resolveLinks(from);
+    shown.push(source);
+    bind(join(MACHINE, source), path);
+  };
   const overlay = (lowers: readonly string[], path: string): void => {
     // The options of a mount cannot have every character of a path. No link may lead out of the folder, because people copy it.
     const id = createHash("sha256").update(path).digest("hex").slice(0, 12);
@@ -100,7 +126,8 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
       fs.writeFileSync(own, "");
     }
     if (kind === "empty") return void bind(own, path, "bind");
-    if (kind !== "copy" || isFile || fs.lstatSync(from).isSymbolicLink()) return void bind(from, path);
+    if (kind === "write") return void bind(from, path);
+    if (kind === "read" || isFile || fs.lstatSync(from).isSymbolicLink()) return show(from, path);
     fs.chmodSync(own, fs.statSync(from).mode | 0o700);
     const below = points.filter((point) => point !== from && isWithin(point, from));
     if (below.length === 0) return overlay([from], path);
@@ -113,7 +140,7 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
   };
   // Disks of nodes are next to the folder, and no obstacle.
   const points = listMountPoints().filter((point) => !isWithin(point, dirname(folder)));
-  if (layers === undefined) bind("/", "/");
+  if (layers === undefined) show("/", "/");
   else overlay(layers, "/");
   const system = layers === undefined ? [] : ["/dev", "/proc", "/sys", "/etc/hosts"].filter(fs.existsSync);
   for (const path of system) add({ kind: "read", path });
@@ -126,8 +153,6 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     fs.chmodSync(join(files, path), 0o1777);
   }
 
-  const escape = (field: string): string =>
-    field.replace(/[ \t\n\\]/g, (one) => `\\${one.charCodeAt(0).toString(8).padStart(3, "0")}`);
   const writable = boundary.mounts.flatMap(({ kind, path, from = path }) => (kind === "write" ? [from] : []));
   const ids = {
     // A user namespace leaves the program no capabilities.
@@ -136,10 +161,46 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     changed: [`--setuid=${USER_ID}`, `--setgid=${USER_ID}`],
   };
   const protect = user === "changed" ? ["setpriv", "--no-new-privs"] : [];
-  const shell = ["unshare", ...listUserOptions(), "--mount", "/bin/sh", "-ec", ENTER, "kvtest-files"];
-  const fstab = table.map((fields) => fields.map(escape).join(" ")).join("\n");
+  const shell = [
+    "unshare",
+    ...listUserOptions(),
+    "--mount",
+    "--propagation=slave",
+    "/bin/sh",
+    "-ec",
+    ENTER,
+    "kvtest-files",
+  ];
   const opened = [folder, ...writable.filter((path) => !isWithin(path, folder))];
-  return [...protect, ...shell, folder, fstab, ...opened, "--", ...ids[user ?? "same"], `--wd=${cwd}`];
+  const covers = boundary.keepsSockets === true ? [] : omitNested(shown).flatMap((path) => hideSockets(path, points));
+  const lists = [opened, covers.map(formatMount), table.map(formatMount)].flatMap((list) => [...list, "--"]);
+  return [...protect, ...shell, folder, ...lists, ...ids[user ?? "same"], `--wd=${cwd}`];
+}
+
+const formatMount = (fields: MountLine): string =>
+  fields
+    .map((field) => field.replace(/[ \t\n\\]/g, (one) => `\\${one.charCodeAt(0).toString(8).padStart(3, "0")}`))
+    .join(" ");
+
+/** The mounts on `MACHINE` after which no socket at or below `path` can be reached. `points`: all mount points. */
+function hideSockets(path: string, points: readonly string[]): readonly MountLine[] {
+  const target = join(MACHINE, path);
+  // The kernel fills these folders, and devices do not work in an overlay.
+  if (/^\/(?:proc|sys)(?:\/|$)/.test(path)) return [];
+  if (!isFolder(path))
+    return attempt(() => fs.statSync(path).isSocket(), false) ? [["/dev/null", target, "none", "bind"]] : [];
+  if (path.startsWith("/dev/")) return [];
+  // A sandbox covers /etc/hosts later.
+  const below = [...points, "/etc/hosts"].filter((point) => point !== path && isWithin(point, path));
+  if (below.length === 0 && path !== "/dev") {
+    // Without an upper layer, an overlay needs two lower ones.
+    const lowers = `lowerdir=${path.replace(/[\\:,]/g, "\\$&")}:table/empty`;
+    return [["kvtest", target, "overlay", `ro,userxattr,${lowers}`]];
+  }
+  // The kernel makes no overlay of a folder with mounts below it.
+  return attempt(() => fs.readdirSync(path, { withFileTypes: true }), [])
+    .filter((entry) => entry.isDirectory() || entry.isSocket() || below.includes(join(path, entry.name)))
+    .flatMap(({ name }) => hideSockets(join(path, name), below));
 }
 
 /**
@@ -199,13 +260,22 @@ const exists = (path: string): boolean => fs.lstatSync(path, { throwIfNoEntry: f
 
 export const isWithin = (path: string, folder: string): boolean => !/^\.\.(?:\/|$)/.test(relative(folder, path));
 
-export function isFolder(path: string): boolean {
+/** Without those that are in another one. */
+export const omitNested = (paths: readonly string[]): readonly string[] =>
+  [...new Set(paths)].filter((path) => !paths.some((other) => other !== path && isWithin(path, other)));
+
+export const resolveLinks = (path: string): string => (fs.existsSync(path) ? fs.realpathSync(path) : resolve(path));
+
+/** Files may disappear at any time, or belong to others. */
+export function attempt<T>(read: () => T, otherwise: T): T {
   try {
-    return fs.statSync(path).isDirectory();
+    return read();
   } catch {
-    return false;
+    return otherwise;
   }
 }
+
+export const isFolder = (path: string): boolean => attempt(() => fs.statSync(path).isDirectory(), false);
 
 /** Whether it exists, and this user may read it. */
 export function isOpen(path: string): boolean {

@@ -8,11 +8,14 @@ import { homedir } from "node:os";
 import { dirname, join, relative, resolve } from "node:path";
 import type { FileFindings } from "../../checker/run/run-record.js";
 import {
+  attempt,
   type FileBoundary,
   isFolder,
   isOpen,
   isWithin,
   type Mount,
+  omitNested,
+  resolveLinks,
   TEMPORARY,
 } from "../../nemesis/host/file-boundary.js";
 import { findAll } from "../../nemesis/host/files.js";
@@ -151,15 +154,6 @@ const FOLDERS_MAX = 5000;
 /** What interpreters and build tools write by themselves. */
 const CACHE = /^(?:__pycache__|node_modules|target|\.(?:cache|npm|git))$/;
 
-/** Nodes may remove files at any time. */
-function attempt<T>(read: () => T, otherwise: T): T {
-  try {
-    return read();
-  } catch {
-    return otherwise;
-  }
-}
-
 /** The path if it is a file, or the files below it, without caches and links. */
 function listFiles(path: string, isEntered: (folder: string) => boolean): readonly string[] {
   const list = () => {
@@ -199,8 +193,6 @@ function listEarlierFiles({ folder, layers = [], mounts, cwd }: FileBoundary, pr
 /** No node has this name. */
 const PROBE = ".probe";
 
-const resolveLinks = (path: string): string => (existsSync(path) ? realpathSync(path) : resolve(path));
-
 /** The home folder, the given ones, and what the command or its variables name in /tmp. None contains another. */
 function listCopies({ command, args = [], env }: LaunchCommand, folders: readonly string[]): readonly string[] {
   const given = [resolveLinks(homedir()), ...folders].filter((path) => path !== "/" && isFolder(path));
@@ -209,6 +201,5 @@ function listCopies({ command, args = [], env }: LaunchCommand, folders: readonl
   const named = [...texts.matchAll(/(?<![\w./-])(?:\/var)?\/tmp\/(?!\.\.?\/)(?:[^/\n]+(?=\/)|[^/\s:,;"']+)/g)]
     .flatMap(([path]) => [path, path.split(/[\s:,;"']/)[0]!])
     .filter((path) => TEMPORARY.includes(dirname(resolve(path))) && isOpen(path));
-  const all = [...new Set([...given, ...named])];
-  return all.filter((path) => !all.some((other) => other !== path && isWithin(path, other)));
+  return omitNested([...given, ...named]);
 }
