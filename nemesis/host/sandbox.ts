@@ -146,23 +146,35 @@ export function startProgram(options: ProgramOptions): StartedProgram {
 }
 
 /** The programs that a sandbox needs, from coreutils and util-linux. */
-const SANDBOX_PROGRAMS = ["unshare", "setpriv", "mount", "timeout"];
+const SANDBOX_PROGRAMS = ["unshare", "setpriv", "nsenter", "mount", "timeout"];
 
-/** Why programs cannot be started in a sandbox, or in what `describe` returns; null: they can. */
+/**
+ * Why programs cannot be started in a sandbox, or in what `describe` returns; null: they can. `whileRunning` gets the process that
+ * tries it.
+ */
 export async function explainNoSandbox(
   describe = (): Pick<ProgramOptions, "sandbox" | "boundary"> => ({ sandbox: { hostName: "n1" } }),
+  whileRunning?: (pid: number) => void,
 ): Promise<string | null> {
   if (process.platform !== "linux") return "namespaces require Linux";
   const missing = SANDBOX_PROGRAMS.find((program) => findExecutable(program) === null);
   if (missing !== undefined) return `${missing} is not installed`;
   let probe: StartedProgram | undefined;
   try {
-    probe = startProgram({ words: ["true"], stdout: "pipe", stderr: "pipe", ...describe() });
-    const [printed, { code }] = await Promise.all([readAll(probe.child.stderr!), probe.exited, probe.members]);
+    probe = startProgram({ words: ["sh", "-c", "echo; exec cat"], stdout: "pipe", stderr: "pipe", ...describe() });
+    const { child, exited, members } = probe;
+    const visit = async (): Promise<void> => {
+      await once(child.stdout!, "readable");
+      // Without the line, it has ended before it was inside.
+      if (child.stdout!.read() !== null) whileRunning?.(child.pid!);
+      child.stdin!.end();
+    };
+    const [printed, { code }] = await Promise.all([readAll(child.stderr!), exited, members, visit()]);
     return code === 0 ? null : (/^kvtest: (.*)/m.exec(printed)?.[1] ?? printed.trim().split("\n")[0]!);
   } catch (error) {
     return errorMessage(error);
   } finally {
+    probe?.child.stdin?.end();
     probe?.release();
   }
 }

@@ -8,6 +8,7 @@ import { join, resolve } from "node:path";
 import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeExit } from "../../checker/run/run-record.js";
+import type { SharedBoundary } from "../../nemesis/host/shared-boundary.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import {
   CLIENTS,
@@ -241,6 +242,11 @@ export class Cluster implements TestCluster {
 
   readonly inspectFiles = () => this.#program.files?.inspect();
 
+  /** That of the programs of clients. */
+  get boundary(): SharedBoundary | undefined {
+    return this.#program.clientFiles?.boundary;
+  }
+
   /** A stream to the node. `from`: the node or single client whose links it takes. Default: the links of the clients. */
   connect(node: string, from?: string): Duplex {
     return this.#network.dial(node, this.#portOf(node), from);
@@ -374,6 +380,7 @@ export class Cluster implements TestCluster {
     const killed = await Promise.allSettled(this.#all.map((node) => node.stop()));
     // Earlier files may be why the nodes did not start.
     this.inspectFiles();
+    (this.#program.files ?? this.#program.clientFiles)?.close();
     const hardware = await Promise.allSettled(this.#all.map((node) => node.hardware.close()));
     const logs = await Promise.allSettled(this.#hosts.map((host) => host.saveLogs(this.#dir)));
     const results = [...killed, ...hardware, ...logs, ...(await Promise.allSettled([this.#network.close()]))];

@@ -9,6 +9,7 @@ import { promisify } from "node:util";
 import { canChangeUser } from "../../nemesis/host/privileges.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import { type ProgramOptions, wrapProgram } from "../../nemesis/host/sandbox.js";
+import { NodeFiles } from "./node-files.js";
 
 /** A program that must be installed. */
 export interface RequiredProgram {
@@ -77,20 +78,23 @@ export async function readVersion(
   [command = "", ...args]: readonly string[],
   image?: { readonly root: string; readonly env: ProgramOptions["env"] },
 ): Promise<string | null> {
-  const folder = image && mkdtempSync(join(tmpdir(), "kvtest-"));
-  const boundary = image && {
-    folder: folder!,
-    layers: [image.root],
-    mounts: [],
-    cwd: "/",
-    isVolatile: true,
-    user: chooseImageUser(),
-  };
+  const dir = mkdtempSync(join(tmpdir(), "kvtest-"));
+  const launch = { command: findProgram(command) ?? command, args };
+  // A run warns if there is no boundary.
+  const files = image ? null : await NodeFiles.open({ dir, project: ".", commands: JSON.stringify(launch) });
   try {
     const { words, env } = wrapProgram({
-      words: [findProgram(command) ?? command, ...args],
+      words: [launch.command, ...args],
+      prefix: files?.boundary?.enter("."),
       env: image?.env,
-      boundary,
+      boundary: image && {
+        folder: dir,
+        layers: [image.root],
+        mounts: [],
+        cwd: "/",
+        isVolatile: true,
+        user: chooseImageUser(),
+      },
     });
     const { stdout, stderr } = await promisify(execFile)(words[0]!, words.slice(1), {
       env,
@@ -100,7 +104,8 @@ export async function readVersion(
   } catch {
     return null;
   } finally {
-    if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
+    files?.close();
+    rmSync(dir, { recursive: true, force: true });
   }
 }
 

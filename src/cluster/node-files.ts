@@ -1,9 +1,12 @@
 /**
  * The files of the nodes of an external database. A node sees the project and the home folder as private copies, has its own /tmp
  * and data directory, and cannot change anything else. All that it writes is in `data/NODE` of the run directory.
+ *
+ * The other programs of a definition, which are its clients and the commands after a start, share one more such view. It also has
+ * the data directories of all nodes with their sockets. What these programs write elsewhere is discarded.
  */
 
-import { existsSync, lstatSync, mkdirSync, readdirSync, realpathSync, rmSync, statSync } from "node:fs";
+import { existsSync, lstatSync, mkdirSync, readdirSync, realpathSync, rmdirSync, rmSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, relative, resolve } from "node:path";
 import type { FileFindings } from "../../checker/run/run-record.js";
@@ -19,7 +22,7 @@ import {
   TEMPORARY,
 } from "../../nemesis/host/file-boundary.js";
 import { findAll } from "../../nemesis/host/files.js";
-import { explainNoSandbox } from "../../nemesis/host/sandbox.js";
+import { openSharedBoundary, type SharedBoundary } from "../../nemesis/host/shared-boundary.js";
 import type { LaunchCommand } from "./launch.js";
 
 export interface NodeFilesOptions {
@@ -31,8 +34,12 @@ export interface NodeFilesOptions {
   readonly hide?: readonly string[];
   /** All keys of the test begin with it. Default: shared files cannot be recognised. */
   readonly keyPrefix?: string;
-  /** Called if the nodes have no boundary, or started with earlier files. */
-  readonly warn: (text: string) => void;
+  /** A text with the commands of the other programs. They see what it names in /tmp. Default: none. */
+  readonly commands?: string;
+  /** The nodes are servers of this machine, so clients may need its sockets. Default: false. */
+  readonly keepsSockets?: boolean;
+  /** Called if the nodes have no boundary, or started with earlier files. Default: nobody is told. */
+  readonly warn?: (text: string) => void;
 }
 
 let isAnnounced = false;
@@ -40,34 +47,51 @@ let isAnnounced = false;
 /** The consequence, for a warning. No other one follows in this process. */
 export function announceNoBoundary(): string {
   isAnnounced = true;
-  return "nodes can change your files, and share those outside of their {data}";
+  return "clients and nodes can change your files, and share those outside of their {data}";
 }
 
 export class NodeFiles {
   readonly #options: NodeFilesOptions;
   /** Why the nodes have no boundary; null: they have one. */
   readonly obstacle: string | null;
+  /** That of the other programs. Absent: there is none. */
+  readonly boundary?: SharedBoundary;
   /** File systems have a coarser clock. */
   readonly #startedMs = Date.now() - 2000;
   #findings: FileFindings | null = null;
   /** By node: its latest start. */
   readonly #launches = new Map<string, LaunchCommand & { readonly boundary?: FileBoundary }>();
 
-  private constructor(options: NodeFilesOptions, obstacle: string | null) {
+  private constructor(options: NodeFilesOptions, opened: SharedBoundary | string) {
     this.#options = options;
-    this.obstacle = obstacle;
+    this.obstacle = typeof opened === "string" ? opened : null;
+    if (typeof opened !== "string") this.boundary = opened;
   }
 
-  /** Tries a boundary, because that depends on the kernel and on the file systems. */
+  /** Opens the boundary of the other programs. That also shows whether the kernel and the file systems allow one for nodes. */
   static async open(given: NodeFilesOptions): Promise<NodeFiles> {
     mkdirSync(join(given.dir, "data"), { recursive: true });
     const options = { ...given, dir: realpathSync(given.dir), project: resolveLinks(given.project) };
-    const bounded = new NodeFiles(options, null);
-    const obstacle = await explainNoSandbox(() => ({ boundary: bounded.confine(PROBE, { command: "true" }).boundary }));
-    rmSync(join(options.dir, "data", PROBE), { recursive: true, force: true });
-    if (obstacle === null) return bounded;
-    if (!isAnnounced) given.warn(`no file boundary (${obstacle}), so ${announceNoBoundary()}`);
-    return new NodeFiles(options, obstacle);
+    const { dir, commands = "", keepsSockets } = options;
+    const opened = await openSharedBoundary(() => ({
+      ...describeBoundary(options, { command: commands }, join(dir, "data")),
+      folder: join(dir, SHARED_FOLDER),
+      isVolatile: true,
+      keepsSockets,
+    }));
+    if (typeof opened === "string" && !isAnnounced)
+      given.warn?.(`no file boundary (${opened}), so ${announceNoBoundary()}`);
+    return new NodeFiles(options, opened);
+  }
+
+  /** Call it when the programs have ended. Idempotent. */
+  close(): void {
+    this.boundary?.close();
+    const { dir } = this.#options;
+    // A client may have made a folder read-only, as Go does with its cache.
+    attempt(() => rmSync(join(dir, SHARED_FOLDER), { recursive: true }), undefined);
+    // It is empty if the nodes run elsewhere.
+    attempt(() => rmdirSync(join(dir, "data")), undefined);
   }
 
   /** Creates the data directory of a node. With a boundary it is one part of the node's folder. */
@@ -79,38 +103,10 @@ export class NodeFiles {
 
   /** Adds the boundary. A node with a `root` gets one in any case, or does not start. */
   confine<Launch extends LaunchCommand>(node: string, launch: Launch): Launch & { readonly boundary?: FileBoundary } {
-    const { dir, project, hide = [] } = this.#options;
-    const { root } = launch;
     this.#launches.set(node, launch);
-    if (this.obstacle !== null && root === undefined) return launch;
-    const cwd = root?.cwd ?? resolveLinks(launch.cwd ?? project);
-    const copies = root === undefined ? listCopies(launch, [project, cwd]) : root.cwd === undefined ? [cwd] : [];
-    const locate = (path: string): readonly string[] =>
-      copies.some((copy) => isWithin(path, copy)) ? [path] : (root?.layers ?? []).map((layer) => join(layer, path));
-    const hidden = hide
-      .map((path) => resolve(cwd, path.replace(/^~(?=\/)/, homedir())))
-      .map((path) => (root === undefined ? resolveLinks(path) : path))
-      .filter((path) => locate(path).some(existsSync));
-    // The run directory has the data of the others.
-    const data: readonly Mount[] = [
-      { kind: "empty", path: dir },
-      { kind: "write", path: this.createDataDir(node) },
-    ];
-    const mounts: readonly Mount[] = [
-      ...(root?.mounts ?? TEMPORARY.filter(isFolder).map((path) => ({ kind: "empty", path }) as const)),
-      ...copies.filter((path) => !isWithin(path, dir)).map((path) => ({ kind: "copy", path }) as const),
-      ...hidden.map((path) => ({ kind: locate(path).some(isFolder) ? "empty" : "absent", path }) as const),
-      ...(root?.cwd === undefined ? data : []),
-      ...(launch.writable ?? []).map((path) => ({ kind: "write", path: realpathSync(path) }) as const),
-    ];
-    const boundary = {
-      folder: join(dir, "data", node),
-      layers: root?.layers,
-      user: root?.user,
-      mounts,
-      cwd,
-      isVolatile: node === PROBE,
-    };
+    if (this.obstacle !== null && launch.root === undefined) return launch;
+    const folder = join(this.#options.dir, "data", node);
+    const boundary = { ...describeBoundary(this.#options, launch, this.createDataDir(node)), folder };
     this.#launches.set(node, { ...launch, boundary });
     return { ...launch, boundary };
   }
@@ -120,10 +116,10 @@ export class NodeFiles {
     if (this.#findings !== null) return this.#findings;
     const { project, warn } = this.#options;
     const shorten = (paths: readonly string[]) => [...new Set(paths)].toSorted().slice(0, FILES_MAX);
-    const boundaries = [...this.#launches].flatMap(([node, { boundary }]) => (node === PROBE ? [] : (boundary ?? [])));
+    const boundaries = [...this.#launches.values()].flatMap(({ boundary }) => boundary ?? []);
     const earlier = shorten(boundaries.flatMap((boundary) => listEarlierFiles(boundary, project)));
     if (earlier.length > 0)
-      warn(
+      warn?.(
         `nodes started with files from before the run: ${earlier.join(", ")} (to start without them, list them or their folder in "hide" of the definition)`,
       );
     return (this.#findings = { earlier, shared: shorten(this.#listSharedFiles()) });
@@ -146,6 +142,36 @@ export class NodeFiles {
       .filter((path) => !isOfOneNode(relative(project, path)) && attempt(() => hasKeys(path), false))
       .map((path) => relative(project, path));
   }
+}
+
+/** What a program sees. `dataDir`: the only part of the run directory that it sees, and may change. */
+function describeBoundary(
+  { dir, project, hide = [] }: NodeFilesOptions,
+  launch: LaunchCommand,
+  dataDir: string,
+): Omit<FileBoundary, "folder"> {
+  const { root } = launch;
+  const cwd = root?.cwd ?? resolveLinks(launch.cwd ?? project);
+  const copies = root === undefined ? listCopies(launch, [project, cwd]) : root.cwd === undefined ? [cwd] : [];
+  const locate = (path: string): readonly string[] =>
+    copies.some((copy) => isWithin(path, copy)) ? [path] : (root?.layers ?? []).map((layer) => join(layer, path));
+  const hidden = hide
+    .map((path) => resolve(cwd, path.replace(/^~(?=\/)/, homedir())))
+    .map((path) => (root === undefined ? resolveLinks(path) : path))
+    .filter((path) => locate(path).some(existsSync));
+  // The run directory has the data of the others.
+  const data: readonly Mount[] = [
+    { kind: "empty", path: dir },
+    { kind: "write", path: dataDir },
+  ];
+  const mounts: readonly Mount[] = [
+    ...(root?.mounts ?? TEMPORARY.filter(isFolder).map((path) => ({ kind: "empty", path }) as const)),
+    ...copies.filter((path) => !isWithin(path, dir)).map((path) => ({ kind: "copy", path }) as const),
+    ...hidden.map((path) => ({ kind: locate(path).some(isFolder) ? "empty" : "absent", path }) as const),
+    ...(root?.cwd === undefined ? data : []),
+    ...(launch.writable ?? []).map((path) => ({ kind: "write", path: realpathSync(path) }) as const),
+  ];
+  return { layers: root?.layers, user: root?.user, mounts, cwd };
 }
 
 const FILES_MAX = 20;
@@ -190,8 +216,8 @@ function listEarlierFiles({ folder, layers = [], mounts, cwd }: FileBoundary, pr
     .map((path) => (isWithin(path, cwd) ? relative(cwd, path) : path));
 }
 
-/** No node has this name. */
-const PROBE = ".probe";
+/** In the run directory. It takes what the other programs write. */
+const SHARED_FOLDER = ".clients";
 
 /** The home folder, the given ones, and what the command or its variables name in /tmp. None contains another. */
 function listCopies({ command, args = [], env }: LaunchCommand, folders: readonly string[]): readonly string[] {

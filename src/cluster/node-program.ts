@@ -20,6 +20,8 @@ export interface NodeProgram {
   ): LaunchCommand & Pick<NodeLaunch, "files" | "withoutRoot" | "dataDir">;
   /** Default: the nodes have the files of their host. */
   readonly files?: NodeFiles;
+  /** Those of clients and of the commands after a start. The cluster closes them. Default: there are no such programs. */
+  readonly clientFiles?: NodeFiles;
   /** How to detect that a node is ready: it prints a ready line on stdout, or `isReady` is polled. */
   readonly readyBy: "ready line" | "polling";
   readonly readyTimeoutMs: number;

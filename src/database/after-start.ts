@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { execa } from "execa";
 import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
-import { endWithParent } from "../../nemesis/host/run-program.js";
+import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boundary.js";
 import type { AfterStart, ClusterDefinition, LaunchCommand, NodeSpec } from "../cluster/launch.js";
 import { fillLaunchTemplate, type LaunchTemplate, resolveNode } from "../cluster/node-definition.js";
 import { shorten } from "../core/exchange-text.js";
@@ -25,6 +25,7 @@ export function toLaunchTemplate(step: AfterStart, start: ClusterDefinition["sta
 export interface AfterStartOptions {
   /** The default working directory of a command. */
   readonly cwd: string;
+  readonly boundary?: SharedBoundary;
   /** Aborted when the process of the node ends. */
   readonly signal: AbortSignal;
   readonly withinMs: number;
@@ -36,7 +37,7 @@ export interface AfterStartOptions {
 export async function runAfterStart(
   definition: ClusterDefinition,
   node: NodeSpec,
-  { cwd, signal, withinMs, onLate }: AfterStartOptions,
+  { cwd, boundary, signal, withinMs, onLate }: AfterStartOptions,
 ): Promise<void> {
   const { afterStart: step, start } = resolveNode(definition, node.name);
   if (step === undefined) return;
@@ -44,7 +45,10 @@ export async function runAfterStart(
   let lateMs = performance.now() + withinMs;
   for (let pauseMs = PAUSE_MS.first; !signal.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)) {
     const limit = AbortSignal.any([signal, AbortSignal.timeout(Math.ceil(withinMs))]);
-    const attempt = "command" in step ? runCommand(filled, cwd, limit) : send(step, filled, node, limit);
+    const attempt =
+      "command" in step
+        ? runCommand({ ...filled, cwd: resolve(cwd, filled.cwd ?? ".") }, boundary, limit)
+        : send(step, filled, node, limit);
     const problem = await attempt.catch(errorMessage);
     if (problem === null || signal.aborted) return;
     if (performance.now() >= lateMs) {
@@ -56,11 +60,12 @@ export async function runAfterStart(
 }
 
 /** Resolves with the problem; null: there was none. */
-async function runCommand({ command, args = [], env, cwd = "." }: LaunchCommand, folder: string, signal: AbortSignal) {
+async function runCommand(launch: LaunchCommand, boundary: SharedBoundary | undefined, signal: AbortSignal) {
+  const { file, words, options } = wrapCommand(launch, boundary);
   // In a process group of its own, so that the programs of a script end with it.
-  const child = execa(...endWithParent(command, args), {
-    cwd: resolve(folder, cwd),
-    env,
+  const child = execa(file, words, {
+    ...options,
+    extendEnv: false,
     stdin: "ignore",
     all: true,
     reject: false,
@@ -81,7 +86,7 @@ async function runCommand({ command, args = [], env, cwd = "." }: LaunchCommand,
   end();
   if (!failed) return null;
   const status = exitCode === undefined ? (originalMessage ?? "did not end") : `exit code ${exitCode}`;
-  return `${command}: ${status} ${all.trim().split("\n").slice(-3).join(" ")}`;
+  return `${launch.command}: ${status} ${all.trim().split("\n").slice(-3).join(" ")}`;
 }
 
 async function send(

@@ -10,6 +10,7 @@ import { type EndCommand, runAtEnd } from "../../nemesis/host/run-at-end.js";
 import { REAL_TIME, type System, type Target } from "../../nemesis/index.js";
 import { poll, withTimeout } from "../../nemesis/timeout.js";
 import type { NodeAction } from "../cluster/launch.js";
+import type { NodeFiles } from "../cluster/node-files.js";
 import { NodeStartError } from "../cluster/node.js";
 import type { Endpoint } from "../core/endpoint.js";
 import { hideSecrets } from "../core/secrets.js";
@@ -30,6 +31,7 @@ export class AttachedCluster implements TestCluster {
   readonly time = REAL_TIME;
   readonly system: System;
   readonly #database: DatabaseDefinition;
+  #files: NodeFiles | undefined;
   /** By action and node: runs the command that reverts a fault if kvtest ends before. */
   readonly #reverting = new Map<string, EndCommand>();
 
@@ -48,8 +50,16 @@ export class AttachedCluster implements TestCluster {
     };
   }
 
-  /** @throws NodeStartError if a node does not answer, or the nodes have not formed a cluster */
-  static async open(names: readonly string[], database: DatabaseDefinition): Promise<AttachedCluster> {
+  /**
+   * `openFiles`: those of client programs.
+   *
+   * @throws NodeStartError if a node does not answer, or the nodes have not formed a cluster
+   */
+  static async open(
+    names: readonly string[],
+    database: DatabaseDefinition,
+    openFiles?: () => Promise<NodeFiles | undefined>,
+  ): Promise<AttachedCluster> {
     const { endpoints = [] } = database.attach ?? {};
     const nodes = names.map((name, i): NamedAddress => ({ name, ...parseEndpoint(endpoints[i] ?? "") }));
     const cluster = new AttachedCluster(nodes, database);
@@ -62,7 +72,12 @@ export class AttachedCluster implements TestCluster {
     if (problems.flat().length > 0) throw new NodeStartError(problems.flat().join("; "));
     if (!(await cluster.isFormed())) throw new NodeStartError("the nodes have not formed a cluster");
     await runForeignCode(ignoreLaterErrors, () => database.prepare?.(nodes));
+    cluster.#files = await openFiles?.();
     return cluster;
+  }
+
+  get boundary(): NodeFiles["boundary"] {
+    return this.#files?.boundary;
   }
 
   directAddressOf(node: string): NamedAddress {
@@ -142,6 +157,7 @@ export class AttachedCluster implements TestCluster {
 
   stop(): Promise<void> {
     this.killNow();
+    this.#files?.close();
     return Promise.resolve();
   }
 }

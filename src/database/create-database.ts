@@ -22,7 +22,7 @@ import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
 import { Encoding } from "./encoding.js";
 import { checkDefinition, findEndpoint, listEndpoints, type ReachableCluster } from "./preflight/check-definition.js";
 import { type ChosenPrograms, choosePrograms, exportChoices, listProgramFiles } from "./choose-programs.js";
-import { startExternalCluster } from "./start-cluster.js";
+import { openFiles, startExternalCluster } from "./start-cluster.js";
 import {
   type ChosenDatabase,
   type DefinitionSource,
@@ -122,7 +122,9 @@ function configure(
             database: definition,
             cwd,
           })
-        : AttachedCluster.open(nodes, definition));
+        : AttachedCluster.open(nodes, definition, () =>
+            openFiles({ dir: context.dir, project: cwd, warn: context.observer.warning }, definition, false),
+          ));
       try {
         return await connectClients(cluster, { ...chosen, definition }, context);
       } catch (error) {
@@ -160,7 +162,8 @@ export async function connectClients(
     warn: context.observer.warning,
   });
   if (test.workload.check?.name !== "watch") return { cluster, exits, data, clients };
-  const open = (node: string) => createDatabaseClient(definition, node, { endpoints: listEndpoints(cluster), cwd });
+  const open = (node: string) =>
+    createDatabaseClient(definition, node, { endpoints: listEndpoints(cluster), cwd, boundary: cluster.boundary });
   return { cluster, exits, clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs, time }) };
 }
 
@@ -240,6 +243,7 @@ function describeClients(
           createDatabaseClient(definition, home, {
             endpoints: listEndpoints(cluster, name),
             cwd,
+            boundary: cluster.boundary,
             findEndpoint: (url) => (followsRedirects ? findEndpoint(cluster, definition, url, name) : null),
             processes: programs.find(({ target }) => target.name === name),
           }),

@@ -3,6 +3,7 @@
 import { get } from "node:http";
 import { connect } from "node:net";
 import { errorMessage } from "../../checker/base/text.js";
+import type { SharedBoundary } from "../../nemesis/host/shared-boundary.js";
 import { type FaultKind, REAL_TIME } from "../../nemesis/index.js";
 import { poll } from "../../nemesis/timeout.js";
 import { ALLOW_MORE_TIME } from "../cluster/explain-not-ready.js";
@@ -39,6 +40,7 @@ interface ExternalProgramOptions {
   readonly dir: string;
   /** Absent on remote hosts. */
   readonly files?: NodeFiles;
+  readonly clientFiles?: NodeFiles;
   readonly seed: number;
   readonly warn: (text: string) => void;
   readonly keyPrefix?: string;
@@ -54,6 +56,7 @@ export function createExternalProgram({
   cwd,
   dir,
   files,
+  clientFiles,
   seed,
   warn,
   keyPrefix,
@@ -61,6 +64,7 @@ export function createExternalProgram({
   addresses,
 }: ExternalProgramOptions): NodeProgram {
   const { leader, formed, prepare, maintain, membership } = database;
+  const boundary = clientFiles?.boundary;
   const config = compileProbes(database.hardware);
   // Images are untrusted.
   const withoutRoot = database.closed !== undefined || (database.image !== undefined && database.bin === undefined);
@@ -96,11 +100,13 @@ export function createExternalProgram({
     afterStart: (spec, signal) =>
       runAfterStart(database, complete(spec), {
         cwd,
+        boundary,
         signal,
         withinMs: readyTimeoutMs,
         onLate: spec.isRestart === true ? warn : refuse,
       }),
     files,
+    clientFiles,
     closed: database.closed,
     describeNode: (name) => ({ ...resolveNode(database, name), mayExit: database.mayExit }),
     expectsLoopback: database.network !== "namespaces",
@@ -116,7 +122,7 @@ export function createExternalProgram({
       const { role = "replica", container } = resolveNode(database, at.name);
       // Compose does not wait for that either.
       if (database.client !== undefined || role !== "replica" || container !== undefined) return true;
-      return acceptsWrite({ database, cwd }, at);
+      return acceptsWrite({ database, cwd, boundary }, at);
     },
     ports: async (count) => {
       const { ports: names = [] } = database;
@@ -130,7 +136,7 @@ export function createExternalProgram({
     leader:
       leader === undefined
         ? isLeaderFoundByWrites(database)
-          ? findWriter.bind(null, { database, cwd })
+          ? findWriter.bind(null, { database, cwd, boundary })
           : null
         : async () =>
             typeof leader === "string" ? leader : runForeignCode(ignoreLaterErrors, () => leader(addresses())),
@@ -159,11 +165,11 @@ export function createExternalProgram({
 }
 
 /** A definition with request templates, and its folder. */
-type Store = { readonly database: DatabaseDefinition; readonly cwd: string };
+type Store = { readonly database: DatabaseDefinition; readonly cwd: string; readonly boundary?: SharedBoundary };
 
 /** Without following a redirect. Never rejects. */
-function acceptsWrite({ database, cwd }: Store, at: Endpoint): Promise<boolean> {
-  const client = createTemplateClient(findTemplates(database)!, at, { cwd });
+function acceptsWrite({ database, cwd, boundary }: Store, at: Endpoint): Promise<boolean> {
+  const client = createTemplateClient(findTemplates(database)!, at, { cwd, boundary });
   const signal = AbortSignal.timeout(FORMED_REQUEST_TIMEOUT_MS);
   const write = () => client.write(`${OWN_PREFIX}leader`, 1, { signal }).then(() => true);
   return answersTrue(write, FORMED_REQUEST_TIMEOUT_MS).finally(() => client.close());

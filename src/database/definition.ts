@@ -12,7 +12,7 @@ import { type Options, type Preset, type Values, createPreset } from "../option.
 import { type ClientWith, type DatabaseClient, fillTemplate } from "./database-client.js";
 import { createTemplateClient, type FindEndpoint } from "./templates/template-client.js";
 import { findTemplates, type TemplateFields } from "./templates/protocols.js";
-import { OPERATIONS } from "./templates/template.js";
+import { type ClientFiles, OPERATIONS } from "./templates/template.js";
 import { decodeValues, WrittenValues } from "./written-values.js";
 import type { Probe } from "./templates/probe.js";
 import { type ClientProcesses, type ClientProgram, createProgramClient } from "./program-client.js";
@@ -193,11 +193,9 @@ export function defineDatabase(
   return "define" in given ? createPreset(null, given.settings, given.define) : given;
 }
 
-interface ClientContext {
+interface ClientContext extends ClientFiles {
   /** Of all nodes. */
   readonly endpoints: readonly Endpoint[];
-  /** Default working directory of a client program. */
-  readonly cwd: string;
   readonly findEndpoint?: FindEndpoint;
   /** Of a client program that faults can pause. */
   readonly processes?: ClientProcesses;
@@ -207,18 +205,18 @@ interface ClientContext {
 export function createDatabaseClient(
   definition: DatabaseDefinition,
   node: string,
-  { endpoints, cwd, findEndpoint, processes }: ClientContext,
+  { endpoints, cwd, boundary, findEndpoint, processes }: ClientContext,
 ): DatabaseClient {
   const { name, client, url } = definition;
   const nodes = url === undefined ? endpoints : endpoints.map((one) => ({ ...one, url: url(one) }));
   const at = nodes.find((one) => one.name === node)!;
   const templates = findTemplates(definition);
-  if (templates !== null) return createTemplateClient(templates, at, { cwd, findEndpoint });
+  if (templates !== null) return createTemplateClient(templates, at, { cwd, boundary, findEndpoint });
   if (client === undefined) throw new Error(`invalid database ${name}: expected a client or request templates`);
   const created =
     typeof client === "function"
       ? client(at, nodes)
-      : createProgramClient({ cwd, ...client }, at, { nodes, processes });
+      : createProgramClient({ cwd, ...client }, at, { nodes, processes, boundary });
   return decodeValues(WrittenValues.of(client), created);
 }
 

@@ -18,7 +18,7 @@ import { createInterface } from "node:readline";
 import type { Json } from "../../checker/history/event.js";
 import { createProcessTarget } from "../../nemesis/host/process-group.js";
 import { addDescendants, isAlive, listProcesses } from "../../nemesis/host/processes.js";
-import { endWithParent } from "../../nemesis/host/run-program.js";
+import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boundary.js";
 import { sendSignal } from "../../nemesis/host/signal.js";
 import type { ProcessId, Target } from "../../nemesis/system.js";
 import { isObject } from "../../checker/base/json.js";
@@ -105,6 +105,7 @@ interface ProgramContext {
   /** Default: only the client's own. */
   readonly nodes?: readonly Address[];
   readonly processes?: ClientProcesses;
+  readonly boundary?: SharedBoundary;
 }
 
 /** The program is started by `connect` and killed by `close`. */
@@ -169,17 +170,14 @@ class RunningProgram {
   #ended: Error | null = null;
 
   constructor(
-    { command, args = [], env = {}, cwd }: ClientProgram,
+    { command, args = [], env, cwd }: ClientProgram,
     at: Address,
-    { nodes = [at], processes }: ProgramContext,
+    { nodes = [at], processes, boundary }: ProgramContext,
   ) {
     const all = nodes.map(({ host, port }) => `${host}:${port}`).join();
     const fill = (word: string): string => fillTemplate(word, { host: at.host, port: String(at.port), nodes: all });
-    this.#child = spawn(...endWithParent(fill(command), args.map(fill)), {
-      cwd,
-      env: { ...process.env, ...env },
-      stdio: ["pipe", "pipe", "pipe"],
-    });
+    const { file, words, options } = wrapCommand({ command: fill(command), args: args.map(fill), env, cwd }, boundary);
+    this.#child = spawn(file, words, options);
     processes?.running.add(this.#child);
     this.#child.on("exit", () => processes?.running.delete(this.#child));
     this.#child.on("error", (error) => this.#end(error.message));

@@ -3,7 +3,7 @@
 import type { Address } from "../core/endpoint.js";
 import type { DatabaseDefinition } from "./definition.js";
 import { listNodes as listByRole } from "../cluster/node-definition.js";
-import { NodeFiles } from "../cluster/node-files.js";
+import { NodeFiles, type NodeFilesOptions } from "../cluster/node-files.js";
 import { NodeStartError } from "../cluster/node.js";
 import { createExternalProgram } from "./definition-program.js";
 import { createHostProgram } from "./host-program.js";
@@ -30,13 +30,11 @@ export async function startExternalCluster(given: ExternalClusterOptions): Promi
   const addresses = () =>
     cluster?.nodes.map(({ name }) => ({ name, ...(cluster?.directAddressOf(name) ?? UNKNOWN_ADDRESS) }));
   const { database, cwd, dir, seed, keyPrefix, faults = [], warn = () => undefined } = options;
-  const files =
-    options.hosts === undefined
-      ? await NodeFiles.open({ dir, project: cwd, hide: database.hide, keyPrefix, warn })
-      : undefined;
+  const clientFiles = await openFiles({ dir, project: cwd, keyPrefix, warn }, database, options.hosts === undefined);
   const hosts = listHosts(options);
   const program = createExternalProgram({
-    files,
+    files: options.hosts === undefined ? clientFiles : undefined,
+    clientFiles,
     database,
     nodes: options.nodes,
     cwd,
@@ -54,9 +52,23 @@ export async function startExternalCluster(given: ExternalClusterOptions): Promi
   return Cluster.start(options, hosts, adapted, (onCreated) => {
     cluster = onCreated;
   }).catch((error: unknown) => {
+    clientFiles?.close();
     if (error instanceof NodeStartError && options.network === "namespaces" && database.network === undefined)
       error.message +=
         "\n  every node has a private network; --network links is for nodes that need that of this machine";
     throw error;
   });
+}
+
+/** The files of the programs that kvtest starts for a definition on this machine. Undefined: it starts none. */
+export async function openFiles(
+  options: NodeFilesOptions,
+  database: DatabaseDefinition,
+  hasLocalNodes: boolean,
+): Promise<NodeFiles | undefined> {
+  const { client, shell, afterStart, nodes = {}, hide, attach } = database;
+  const steps = [afterStart, ...Object.values(nodes).map((node) => node.afterStart)];
+  const commands = [shell, client, ...steps].filter((one) => typeof one === "object");
+  if (!hasLocalNodes && commands.length === 0) return undefined;
+  return NodeFiles.open({ ...options, hide, commands: JSON.stringify(commands), keepsSockets: attach !== undefined });
 }

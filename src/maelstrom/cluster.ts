@@ -256,6 +256,7 @@ export class MaelstromCluster implements TestCluster {
     this.network.close();
     await Promise.all([...this.#nodes.values()].map((node) => node.kill()));
     await Promise.all([...this.#hardware.values()].map((host) => host.close()));
+    this.#options.files.close();
     await this.#guardian.close();
   }
 

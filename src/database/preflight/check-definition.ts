@@ -2,6 +2,7 @@
 
 import type { DataCoverage, NodeExit } from "../../../checker/run/run-record.js";
 import type { ShapeName } from "../../../checker/shapes.js";
+import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
 import type { StartContext } from "../../core/database.js";
 import type { Endpoint } from "../../core/endpoint.js";
 import type { TestCluster } from "../../core/test-cluster.js";
@@ -12,7 +13,11 @@ import type { ChosenDatabase } from "../configure.js";
 import { SHELL_IS_SLOW } from "../templates/shell.js";
 import { DefinitionError, type PreflightOptions, type PreflightResult, runPreflight } from "./preflight.js";
 
-export type ReachableCluster = TestCluster & { endpointOf(node: string, client?: string): Endpoint };
+export type ReachableCluster = TestCluster & {
+  endpointOf(node: string, client?: string): Endpoint;
+  /** The programs of clients run inside of it. Absent: they have the files of kvtest. */
+  readonly boundary?: SharedBoundary;
+};
 
 /** Where a client reaches each node. `client`: one that has links of its own. */
 export const listEndpoints = (cluster: ReachableCluster, client?: string): readonly Endpoint[] =>
@@ -41,13 +46,14 @@ const EXIT_LINES = 8;
 /** A node that exits after the requests have worked is the database's failure, and explains what follows. */
 export async function inspectCluster(
   cluster: ReachableCluster,
-  { definition, keyPrefix, ...options }: Omit<PreflightOptions, "endpoints" | "findEndpoint" | "time">,
+  { definition, keyPrefix, ...options }: Omit<PreflightOptions, "endpoints" | "findEndpoint" | "boundary" | "time">,
 ): Promise<PreflightResult & { readonly exits: readonly NodeExit[] }> {
   const exits: NodeExit[] = [];
   const stopWatching = cluster.watchExits?.((exit) => void exits.push(exit));
   const result = await runPreflight({
     definition,
     endpoints: listEndpoints(cluster),
+    boundary: cluster.boundary,
     findEndpoint: (url) => findEndpoint(cluster, definition, url),
     keyPrefix: `${keyPrefix}${PROBE_PREFIX}P`,
     ...options,

@@ -9,6 +9,7 @@ import { isArray, isObject, type Json, sameJson } from "../../../checker/base/js
 import { errorMessage } from "../../../checker/base/text.js";
 import type { DataCoverage } from "../../../checker/run/run-record.js";
 import type { ShapeName } from "../../../checker/shapes.js";
+import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
 import type { Time } from "../../../nemesis/time.js";
 import { sleep } from "../../../nemesis/timeout.js";
 import type { Exchange } from "../../core/client.js";
@@ -72,6 +73,7 @@ export interface PreflightOptions {
   readonly definition: DatabaseDefinition;
   /** The folder of the definition. */
   readonly cwd: string;
+  readonly boundary?: SharedBoundary;
   readonly endpoints: readonly Endpoint[];
   readonly findEndpoint?: FindEndpoint;
   /** All keys that the preflight writes begin with it. */
@@ -779,7 +781,7 @@ class Preflight {
   }
 
   async #attempt(node: string, operate: Operate, definition = this.#options.definition): Promise<Attempt> {
-    const { endpoints, findEndpoint, signal, cwd } = this.#options;
+    const { endpoints, findEndpoint, signal, cwd, boundary } = this.#options;
     const exchanges: Exchange[] = [];
     const stop = new AbortController();
     const options = { signal: stop.signal, onExchange: (one: Exchange) => void exchanges.push(one) };
@@ -794,7 +796,7 @@ class Preflight {
       // Not the signal itself, which would warn about its many listeners.
       AbortSignal.any([signal]).addEventListener("abort", giveUp, { signal: stop.signal });
       runForeignCode(reject, async () => {
-        const client = createDatabaseClient(definition, node, { endpoints, cwd, findEndpoint });
+        const client = createDatabaseClient(definition, node, { endpoints, cwd, boundary, findEndpoint });
         close = () => runForeignCode(reject, () => client.close?.());
         if (client.connect !== undefined) await awaitConnected(client.connect(), this.#time);
         startMs = this.#time.nowMs();

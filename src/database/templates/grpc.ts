@@ -70,7 +70,7 @@ export const GRPC: Protocol<GrpcTemplate> = {
     headers: Object.fromEntries(Object.entries(headers).map(([name, text]) => [name, fillText(text, operands)])),
     body: fillJson(body, operands),
   }),
-  open({ host, port }, template, cwd) {
+  open({ host, port }, template, { cwd }) {
     const methods = METHODS.get(template) ?? new Map<string, Method>();
     METHODS.set(template, methods);
     let client: Client | null = null;

@@ -1,7 +1,7 @@
 /** Request templates that run a command for each request, such as the store's own client. */
 
 import { spawn } from "node:child_process";
-import { endWithParent } from "../../../nemesis/host/run-program.js";
+import { wrapCommand } from "../../../nemesis/host/shared-boundary.js";
 import type { Reply } from "../../core/client.js";
 import { DefiniteError, fillTemplate } from "../database-client.js";
 import {
@@ -9,6 +9,7 @@ import {
   createTextReply,
   describeExcess,
   fillText,
+  type ClientFiles,
   type Limits,
   type Protocol,
   type ReplyRules,
@@ -34,10 +35,11 @@ export const SHELL: Protocol<ShellTemplate> = {
     headers: {},
     body: fillText(run, operands, requireWord),
   }),
-  open({ host, port }, _, cwd) {
+  open({ host, port }, _, files) {
     const closed = new AbortController();
     return {
-      send: ({ body }, limits) => runLine(fillTemplate(body, { host, port: String(port) }), cwd, limits, closed.signal),
+      send: ({ body }, limits) =>
+        runLine(fillTemplate(body, { host, port: String(port) }), files, limits, closed.signal),
       close: () => closed.abort(),
     };
   },
@@ -49,8 +51,9 @@ function requireWord(text: string): string {
   return text;
 }
 
-function runLine(line: string, cwd: string, limits: Limits, closed: AbortSignal): Promise<Reply> {
-  const child = spawn(...endWithParent("sh", ["-c", line]), { cwd, detached: true, stdio: ["ignore", "pipe", "pipe"] });
+function runLine(line: string, { cwd, boundary }: ClientFiles, limits: Limits, closed: AbortSignal): Promise<Reply> {
+  const { file, words, options } = wrapCommand({ command: "sh", args: ["-c", line], cwd }, boundary);
+  const child = spawn(file, words, { ...options, detached: true, stdio: ["ignore", "pipe", "pipe"] });
   const kill = (): void => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");

@@ -10,6 +10,7 @@ import { decodeValues, WrittenValues } from "../written-values.js";
 import { fetchReply, type HttpRequest } from "./http.js";
 import type { Templates } from "./protocols.js";
 import {
+  type ClientFiles,
   type Connection,
   findRedirect,
   isAbsent,
@@ -36,13 +37,16 @@ const REPLY_BYTES_MAX = 2 ** 20;
 const DUMP_BYTES_MAX = 64 * 2 ** 20;
 const ERROR_LENGTH = 120;
 
-/** `cwd`: the folder of the definition. */
+interface Context extends ClientFiles {
+  readonly findEndpoint: FindEndpoint;
+}
+
 export function createTemplateClient(
   templates: Templates,
   at: Endpoint,
-  { cwd = ".", findEndpoint = () => null }: { readonly cwd?: string; readonly findEndpoint?: FindEndpoint } = {},
+  { cwd = ".", boundary, findEndpoint = () => null }: Partial<Context> = {},
 ): DatabaseClient & Required<Pick<DatabaseClient, "read" | "write" | "close">> {
-  const connections = new Connections(templates, at, { cwd, findEndpoint });
+  const connections = new Connections(templates, at, { cwd, boundary, findEndpoint });
   const send = connections.send.bind(connections);
   const values = WrittenValues.of(templates.requests);
   const { read, write, delete: remove, cas, dump } = templates.requests;
@@ -140,10 +144,10 @@ function requireValue(spec: ReplyRules, reply: ParsedReply, key: string): Json {
 class Connections {
   readonly #templates: Templates;
   readonly #home: Endpoint;
-  readonly #context: { readonly cwd: string; readonly findEndpoint: FindEndpoint };
+  readonly #context: Context;
   readonly #open = new Map<string, Connection>();
 
-  constructor(templates: Templates, home: Endpoint, context: { cwd: string; findEndpoint: FindEndpoint }) {
+  constructor(templates: Templates, home: Endpoint, context: Context) {
     this.#templates = templates;
     this.#home = home;
     this.#context = context;
@@ -180,7 +184,7 @@ class Connections {
     const startMs = performance.now();
     const record = (result: Pick<Exchange, "reply" | "error">): void =>
       onExchange?.({ node, request, ...result, tookMs: performance.now() - startMs });
-    if (!this.#open.has(node)) this.#open.set(node, protocol.open(at, requests, this.#context.cwd));
+    if (!this.#open.has(node)) this.#open.set(node, protocol.open(at, requests, this.#context));
     const connection = this.#open.get(node)!;
     // A node may never answer, and not every library takes a signal.
     const giveUp = (): void => {

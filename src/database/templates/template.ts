@@ -1,6 +1,7 @@
 /** Request templates: what all protocols share, which is how operands are filled in and what a reply means. */
 
 import { isArray, isObject, type Json, parseJson } from "../../../checker/base/json.js";
+import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
 import type { Exchange, Reply } from "../../core/client.js";
 import type { Endpoint } from "../../core/endpoint.js";
 import { isNestedTooDeeply, NESTING_MAX } from "../../core/nesting.js";
@@ -61,8 +62,8 @@ export interface Protocol<All extends Requests = Requests> {
   listParts(f: Operation, spec: All["read"]): readonly (readonly [field: string, text: string, place: Place])[];
   /** @throws DefiniteError if it cannot carry an operand */
   buildRequest(f: Operation, spec: All["read"], operands: Operands): Exchange["request"];
-  /** Does not connect yet. `cwd`: the folder of the definition. */
-  open(at: Endpoint, requests: All, cwd: string): Connection;
+  /** Does not connect yet. */
+  open(at: Endpoint, requests: All, files: ClientFiles): Connection;
 }
 
 /** To one node. It sends a request at most once. */
@@ -70,6 +71,14 @@ export interface Connection {
   /** Rejects with a DefiniteError if nothing was sent. `location`: the URL of a redirect. */
   send(request: Exchange["request"], limits: Limits): Promise<Reply & { readonly location?: string }>;
   close(): void;
+}
+
+/** The files that a client uses. */
+export interface ClientFiles {
+  /** The folder of the definition, in which programs start. */
+  readonly cwd: string;
+  /** Programs run inside of it. Default: they have the files of kvtest. */
+  readonly boundary?: SharedBoundary;
 }
 
 export interface Limits {

@@ -42,6 +42,7 @@ export async function askNodes(
     const client = createDatabaseClient(definition, node, {
       endpoints: listEndpoints(cluster),
       cwd,
+      boundary: cluster.boundary,
       findEndpoint: (url) => findEndpoint(cluster, definition, url),
     });
     const exchanges: Exchange[] = [];
