@@ -14,6 +14,7 @@ import { loadSuite, formatSuiteCommand } from "../config/suite.js";
 import { type ConfiguredDatabase, type Hazard, HAZARDS } from "../core/database.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { readVersionOfKvtest } from "../core/version.js";
+import { requireNoInput } from "../core/inputs.js";
 import type { Shard } from "../batch/campaign/campaign-file.js";
 import { formatCampaign, formatProgress, renderCampaign } from "../batch/campaign/campaign-page.js";
 import { judgeCampaign, listKnownFailures } from "../batch/campaign/campaign-report.js";
@@ -33,7 +34,7 @@ import {
 } from "../batch/sweep/settings.js";
 import { duration, integer, parseValue, PERCENT, someOf, type Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
-import { writeFileAtomically, formatRunId } from "../run/create-run.js";
+import { writeOutput, formatRunId } from "../run/create-run.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";
 import { locateUnknown } from "./pages.js";
@@ -159,6 +160,8 @@ async function run(
     );
   const startedAt = new Date();
   const out = flags.out ?? join("runs", formatRunId(startedAt, ["campaign"]));
+  const html = flags.html ?? join(out, "campaign.html");
+  if (shard.count === 1) requireNoInputs(html);
   const quiet = flags.quiet === true || flags.json === true;
   const log = (text: string): void => void (quiet || process.stderr.write(`${text}\n`));
   log(describeStart(tests, shard, { forMs: time ?? null, runs: flags.runs ?? null, out }));
@@ -189,8 +192,7 @@ async function run(
         done.problem,
         "choose another --out, or delete this one",
       ]);
-    if (shard.count === 1)
-      return mergeShards([done.file], { ...flags, html: flags.html ?? join(out, "campaign.html") });
+    if (shard.count === 1) return mergeShards([done.file], { ...flags, html });
     return reportShard(done.file, out, flags);
   } finally {
     shutdown.release();
@@ -303,7 +305,12 @@ function drawRun(loaded: LoadedTest, given: Setting, request: DrawRequest): Camp
   return { test, command, unpromised: listUnpromised(planned) };
 }
 
-const FAILURES_FILE = "failures.jsonl";
+const locateFailures = (html: string): string => join(dirname(html), "failures.jsonl");
+
+/** The page comes with a list of failures. */
+function requireNoInputs(html: string): void {
+  for (const output of [html, locateFailures(html)]) requireNoInput(output);
+}
 
 function mergeShards(paths: readonly string[], flags: Flags): number {
   const { html, json } = flags;
@@ -311,15 +318,16 @@ function mergeShards(paths: readonly string[], flags: Flags): number {
   const unknownMax = parseUnknownMax(flags.allowUnknown ?? "0", invalid);
   if (invalid.length > 0) throw new UsageError("cannot merge:", invalid);
   const report = mergeResults(paths, html, flags.allowUnknown === undefined ? undefined : unknownMax);
+  if (html !== undefined) requireNoInputs(html);
   const failures = listKnownFailures(report);
   process.stdout.write(
     json === true ? `${JSON.stringify({ status: judgeCampaign(report), ...report })}\n` : `${formatCampaign(report)}\n`,
   );
   if (html !== undefined) {
-    writeFileAtomically(html, renderCampaign(report));
-    const failuresFile = join(dirname(html), FAILURES_FILE);
+    writeOutput(html, renderCampaign(report));
+    const failuresFile = locateFailures(html);
     if (failures.length > 0)
-      writeFileAtomically(failuresFile, failures.map((failure) => `${JSON.stringify(failure)}\n`).join(""));
+      writeOutput(failuresFile, failures.map((failure) => `${JSON.stringify(failure)}\n`).join(""));
     if (json !== true)
       process.stdout.write(
         `  page        ${relativePath(html)}\n${failures.length === 0 ? "" : `  failures    ${relativePath(failuresFile)}\n`}`,

@@ -9,6 +9,7 @@ import { type CheckFlags, MAP_OPTION } from "../run/check-options.js";
 import { CHECK_SETTINGS, CHECKABLE_NAMES } from "../run/check-subject.js";
 import { addFindings } from "../report/finding.js";
 import type { Diagnosis } from "../report/violations.js";
+import { requireNoInput } from "../core/inputs.js";
 import { describeFailure, exitCodeOf, warn } from "./exit.js";
 import { filterHelp } from "./given-options.js";
 import { formatSummary } from "./summary.js";
@@ -67,6 +68,7 @@ export function checkCommand(): Command {
     .addHelpText("after", () => (command.args.includes("--all") ? NAMES_HELP : EXAMPLES))
     .action(async (path: string, flags: CheckFlags) => {
       const answer = await checkPath(path, flags, warn);
+      requireNoInput(flags.html);
       const { input } = answer;
       const { verdict, ...diagnosis } = await explain(path, answer);
       const { violations, table } = diagnosis;

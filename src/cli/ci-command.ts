@@ -9,7 +9,7 @@ import { requirePlan } from "../config/plan.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { loadSuite, formatSuiteCommand, type SuiteTest, type Suite } from "../config/suite.js";
 import { integer, parseValue } from "../option.js";
-import { writeFileAtomically } from "../run/create-run.js";
+import { writeOutput } from "../run/create-run.js";
 import { formatAnnotations, formatSummary } from "../batch/ci/github.js";
 import { formatJunit } from "../batch/ci/junit.js";
 import { describeFailure, runSuite, type RunSuiteOptions, type TestResult } from "../batch/ci/run-suite.js";
@@ -20,6 +20,8 @@ import { locatePage } from "./pages.js";
 import { handleShutdown } from "./signals.js";
 import { escapeInvisible } from "../report/chart/html.js";
 import { wrap } from "../report/finding.js";
+import { findSuiteFile } from "../config/read-file.js";
+import { recordInput, requireNoInput } from "../core/inputs.js";
 import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
 
 interface Flags {
@@ -66,6 +68,8 @@ Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
     )
     .action(async (file: string | undefined, flags: Flags, command: Command) => {
       allowOnly(command, "list", ["only", "shard"]);
+      // A mistake in the options is written as a result too, before the suite has been read.
+      recordInput(findSuiteFile(file ?? ".") ?? "");
       const results: TestResult[] = [];
       try {
         process.exitCode = await gate(file, flags, results);
@@ -80,6 +84,7 @@ Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
 async function gate(given: string | undefined, flags: Flags, ended: TestResult[]): Promise<number> {
   const seed = seedOf(flags.seed);
   const suite = await loadSuite(given, seed);
+  requireNoInput(flags.junit);
   const { file } = suite;
   const { repeat, shard, bail } = parseSelection(flags);
   const inShard = suite.tests
@@ -258,7 +263,7 @@ function writeFiles(results: readonly TestResult[], file: string, flags: Flags):
   const name = basename(file);
   if (flags.junit !== undefined) {
     mkdirSync(dirname(resolve(flags.junit)), { recursive: true });
-    writeFileAtomically(flags.junit, formatJunit(name, results));
+    writeOutput(flags.junit, formatJunit(name, results));
   }
   const github = process.env["GITHUB_STEP_SUMMARY"];
   if (github !== undefined && github !== "") appendFileSync(github, formatSummary(name, results));

@@ -7,8 +7,8 @@ import { pipeline } from "node:stream/promises";
 import { Command } from "commander";
 import { lossesOf, OUTPUT_FORMATS, type OutputFormat, writeHistory } from "../../checker/history/convert.js";
 import { FORMATS } from "../../checker/history/reader.js";
-import { writeFileAtomically } from "../run/create-run.js";
-import { RUN_FILES } from "../run/files.js";
+import { writeOutput } from "../run/create-run.js";
+import { recordRunAsInput, RUN_FILES } from "../run/files.js";
 import { isRunDirectory, readHistoryFile } from "../run/history-file.js";
 import { describeOperations, onlyKeys, refusal } from "../run/check-input.js";
 import { MAP_OPTION, readMapping } from "../run/check-options.js";
@@ -45,7 +45,7 @@ Examples:
     .action(async (input: string, output: string, flags: Flags) => {
       const { text, summary } = await convert(input, output, flags);
       if (output !== "-") {
-        writeFileAtomically(output, text);
+        writeOutput(output, text);
         process.stdout.write(`${output}: ${summary}\n`);
         return;
       }
@@ -65,6 +65,7 @@ async function convert(
   const mapping = await readMapping(flags.map, problems);
   if (problems.length > 0) throw new UsageError("cannot convert this history:", problems);
   const isRun = isRunDirectory(input);
+  if (isRun) recordRunAsInput(input);
   const file = isRun ? join(input, RUN_FILES.history) : input;
   const read = await readHistoryFile(file, { ...mapping, allowTruncatedTail: isRun });
   if (!read.ok) throw refusal(file, read);

@@ -3,6 +3,7 @@
 import { Command, CommanderError } from "commander";
 import { hideValues } from "../core/secrets.js";
 import { readVersionOfKvtest } from "../core/version.js";
+import { forgetInputs } from "../core/inputs.js";
 import { isForeignError } from "../database/foreign-code.js";
 import { escapeInvisible } from "../report/chart/html.js";
 import { COMMAND_GROUPS, type CommandEntry, COMMANDS } from "./commands.js";
@@ -23,6 +24,7 @@ export async function runProgram(): Promise<void> {
 
 /** Returns the exit code of a command that failed. Null if it has ended, and set `process.exitCode` unless it is 0. */
 export async function runArguments(args: readonly string[]): Promise<number | null> {
+  forgetInputs();
   try {
     await parse(args);
     return null;

@@ -20,6 +20,7 @@ import { configureCluster } from "../config/plan.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { readVersionOfKvtest } from "../core/version.js";
+import { requireNoInput } from "../core/inputs.js";
 import type { EvaluationResult } from "../batch/evaluations.js";
 import { type MeasuredRun, runFigures } from "../batch/sweep/figures.js";
 import { recommendSetting, type SweepReport } from "../batch/sweep/recommendation.js";
@@ -60,7 +61,7 @@ import { MODE_NAMES, MODES } from "../reference/modes/modes.js";
 import { DEFAULT_STORE_NODES } from "../reference/settings.js";
 import { escapeInvisible } from "../report/chart/html.js";
 import { renderSvgFile } from "../report/chart/svg-chart.js";
-import { writeFileAtomically, writeJson } from "../run/create-run.js";
+import { writeFileAtomically, writeJson, writeOutput } from "../run/create-run.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { EXIT, exitCodeOf, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
@@ -150,6 +151,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
     for (const setting of prepared.plan.settings) process.stdout.write(`${formatSetting(setting)}\n`);
     return EXIT.valid;
   }
+  requireNoInput(flags.plot);
   const { dir, plan } =
     "id" in prepared.plan ? { dir: flags.resume!, plan: prepared.plan } : createSweep(flags.out, prepared.plan);
   const shutdown = handleShutdown((name) =>
@@ -453,7 +455,7 @@ async function drawPlot(file: string, summary: SweepReport): Promise<void> {
   const [chart] = listSweepCharts(summary);
   if (chart === undefined)
     process.stderr.write(`kvtest: ${file} was not written, because no run has the required measurements\n`);
-  else writeFileAtomically(file, await renderSvgFile(chart));
+  else writeOutput(file, await renderSvgFile(chart));
 }
 
 function whole(flag: string, text: string, max: number, min = 1): number {

@@ -4,7 +4,7 @@ import { basename } from "node:path";
 import type { CheckResult } from "../run/check-path.js";
 import { renderReport } from "../report/report.js";
 import { isDirectory } from "../run/archive.js";
-import { writeFileAtomically } from "../run/create-run.js";
+import { writeOutput } from "../run/create-run.js";
 import { readNodeLogs } from "../run/node-logs.js";
 import { readMessages, readTraces } from "../run/run-directory.js";
 
@@ -20,5 +20,5 @@ export async function writeReport(file: string, path: string, result: CheckResul
     traces: isRun ? readTraces(path) : [],
     logs: isRun ? readNodeLogs(path, config) : [],
   });
-  writeFileAtomically(file, page);
+  writeOutput(file, page);
 }

@@ -1,11 +1,12 @@
 /** Reads the schedule for `--faults FILE`, written by hand or saved by a run. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { readScript, type TimedFault } from "../../nemesis/index.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
 import type { ScriptOptions } from "../../nemesis/schedule/script.js";
 import type { ParseResult } from "../core/test-spec.js";
+import { readInput } from "../core/inputs.js";
 import { isDirectory, RUN_FILES } from "../run/files.js";
 import { readConfig, readFaultSchedule } from "../run/run-directory.js";
 import type { Plan } from "./trials.js";
@@ -43,7 +44,7 @@ export function readFaultsFile(path: string, options: ScriptOptions): ParseResul
     const schedule = readFaultSchedule(path, options);
     return schedule.ok ? { ok: true, value: schedule.value.faults } : schedule;
   }
-  const script = readScript(readFileSync(path, "utf8"), options);
+  const script = readScript(readInput(path), options);
   if (script.ok) return { ok: true, value: script.faults };
   return { ok: false, problems: script.problems.map(({ line, text }) => `${path}:${line}: ${text}`) };
 }

@@ -1,11 +1,12 @@
 /** Finds and reads the files that define suites and databases: YAML, TypeScript or JavaScript. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { extname, join } from "node:path";
 import { isNode, LineCounter } from "yaml";
 import { errorMessage } from "../../checker/base/text.js";
 import { parseYaml } from "../../nemesis/schedule/parse-yaml.js";
 import { importUserModule } from "../core/user-module.js";
+import { readInput } from "../core/inputs.js";
 
 /** In the order of precedence. */
 export const SUITE_FILES = [
@@ -51,7 +52,7 @@ function readYaml(file: string): ReadSuccess | ReadFailure {
   let document: ReturnType<typeof parseYaml>;
   let data: unknown;
   try {
-    document = parseYaml(readFileSync(file, "utf8"), lines);
+    document = parseYaml(readInput(file), lines);
     const wrong = [...document.errors, ...document.warnings];
     if (wrong.length > 0)
       return { problems: wrong.map(({ pos, message }) => `line ${lines.linePos(pos[0]).line}: ${message}`) };

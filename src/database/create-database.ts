@@ -15,6 +15,7 @@ import type {
 import { guaranteeAll, type Guarantees } from "../core/guarantees.js";
 import { isRegister, listTargetedClients, type TestSpec } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
+import { recordInput } from "../core/inputs.js";
 import { createDatabaseClient, type DatabaseDefinition, listOperations } from "./definition.js";
 import { readVersion, ProgramError } from "../cluster/installed-program.js";
 import { AdapterClient } from "./adapter-client.js";
@@ -71,6 +72,8 @@ function configure(
   let programs: Promise<ChosenPrograms> | null = null;
   const findPrograms = (say?: (text: string) => void): Promise<ChosenPrograms> =>
     (programs ??= choosePrograms(written, say, chosen.hasOwnImage ? cwd : undefined));
+  const listFiles = (): readonly string[] => listProgramFiles(written, cwd);
+  recordInput(listFiles);
   return {
     chosen,
     ...placed,
@@ -108,7 +111,7 @@ function configure(
       const version = command === undefined ? null : await readVersion(command, found.image ?? undefined);
       return { info: { version, ...(found.image && { imageId: found.image.id }) }, env: exportChoices() };
     },
-    listFiles: () => listProgramFiles(written, cwd),
+    listFiles,
     removeKeys: (prefix) => removeOwnKeys(written, prefix),
     async start(context) {
       const { definition } = await findPrograms();

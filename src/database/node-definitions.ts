@@ -1,6 +1,6 @@
 /** Makes the definitions of nodes final: translates the Compose file, applies settings, and finds mistakes. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import querystring from "node:querystring";
 import { parseEnv } from "node:util";
@@ -9,6 +9,7 @@ import { isFolder, isOpen } from "../../nemesis/host/file-boundary.js";
 import type { NodeSpec } from "../cluster/launch.js";
 import { addSecrets, declareSecrets, showValues } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
+import { readInput } from "../core/inputs.js";
 import type { DatabaseDefinition } from "./definition.js";
 import {
   fillLaunchTemplate,
@@ -56,7 +57,7 @@ export function expandDefinition(
   for (const values of [settings, process.env]) addSecrets(values, "named");
   // The nodes may read it themselves.
   const dotEnv = resolve(cwd, ".env");
-  if (isOpen(dotEnv) && !isFolder(dotEnv)) addSecrets(parseEnv(readFileSync(dotEnv, "utf8")), "any");
+  if (isOpen(dotEnv) && !isFolder(dotEnv)) addSecrets(parseEnv(readInput(dotEnv)), "any");
   const used = new Set<string>();
   const filled = mapTexts(rest, (text) =>
     text.replace(/(?<![\\$])\{([\w-]+)\}/g, (whole, name: string) => {

@@ -1,6 +1,6 @@
 /** Validates the flags of `kvtest check` before anything is read or checked, and reports all problems. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { invalidValue, errorMessage } from "../../checker/base/text.js";
 import type { LinearizableOptions } from "../../checker/check-linearizable.js";
 import type { Json } from "../../checker/history/event.js";
@@ -11,6 +11,7 @@ import { readExpected } from "../core/expectation.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { importUserModule } from "../core/user-module.js";
+import { readInput } from "../core/inputs.js";
 import { isRunDirectory } from "./history-file.js";
 import { readModel } from "./load-model.js";
 import { type CheckSubject, type SubjectFlags, parseCheckSubject } from "./check-subject.js";
@@ -74,7 +75,7 @@ function initialOf(text: string | undefined, problems: string[]): Initial | null
   if (text === undefined) return null;
   if (text === "observed" || !existsSync(text)) return parseInitial(text);
   try {
-    const value = JSON.parse(readFileSync(text, "utf8")) as Json;
+    const value = JSON.parse(readInput(text)) as Json;
     if (value !== null && typeof value === "object" && !Array.isArray(value)) {
       return { kind: "by key", values: value as { readonly [key: string]: Json } };
     }

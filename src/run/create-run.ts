@@ -17,6 +17,7 @@ import type { RecordedMessage } from "../core/message.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { hideInCommand, hideInJson } from "../core/secrets.js";
 import type { FaultSchedule, RunConfig } from "../core/test-spec.js";
+import { requireNoInput } from "../core/inputs.js";
 import { RUN_FILES } from "./files.js";
 
 /** The ID of a run: start time, settings and seed. IDs sort by time. */
@@ -80,6 +81,12 @@ export function writeFileAtomically(file: string, text: string | Iterable<string
     rmSync(temporary, { force: true });
     throw error;
   }
+}
+
+/** Writes a file whose path the user has chosen. @throws UsageError if it is an input of the command */
+export function writeOutput(file: string, text: string | Iterable<string>): void {
+  requireNoInput(file);
+  writeFileAtomically(file, text);
 }
 
 const formatJson = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;

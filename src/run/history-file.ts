@@ -7,6 +7,7 @@ import { UnpackedSize } from "../../checker/history/unpacked-size.js";
 import { isDirectory } from "./files.js";
 import { findStoredTest } from "./store-folder.js";
 import { errorMessage } from "../../checker/base/text.js";
+import { recordInput } from "../core/inputs.js";
 
 /** Larger pieces would push the tables of the reader out of the processor's cache. */
 const CHUNK_BYTES = 1 << 16;
@@ -20,6 +21,7 @@ const ZSTD = [0x28, 0xb5, 0x2f, 0xfd];
  * A file that cannot be read, or is damaged, is a problem like any other, at line 0.
  */
 export async function readHistoryFile(path: string, options: ReadOptions): Promise<ReadResult> {
+  recordInput(path === "-" ? "/dev/stdin" : path);
   const stored = path === "-" ? null : findStoredTest(path);
   if (stored !== null) {
     const read = await readHistoryFile(stored.file, options);

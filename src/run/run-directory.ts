@@ -17,7 +17,7 @@ import type { Trace } from "../report/trace.js";
 import type { TrialTable } from "../report/trial-table.js";
 import type { Violation } from "../report/violations.js";
 import { describeTrials, parseConfigFile } from "./config-file.js";
-import { RUN_FILES } from "./files.js";
+import { recordRunAsInput, RUN_FILES } from "./files.js";
 
 /** Sizes that no run reaches. */
 const BYTES_MAX = {
@@ -47,6 +47,7 @@ export interface StoredVerdict extends RunVerdict {
 }
 
 export function readConfig(dir: string): ParseResult<RunConfig> {
+  recordRunAsInput(dir);
   return parse(dir, "config", parseConfigFile);
 }
 

@@ -3,6 +3,7 @@
 import { closeSync, existsSync, openSync, readSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { type JepsenTest, parseJepsenTest } from "../../checker/history/jepsen.js";
+import { recordInput } from "../core/inputs.js";
 import { isDirectory, RUN_FILES } from "./files.js";
 
 /** The most complete first. */
@@ -30,6 +31,7 @@ export function findStoredTest(path: string): StoredTest | null {
 
 /** Empty if the file cannot be read: a test that crashed has no results. */
 function readHead(path: string): string {
+  recordInput(path);
   try {
     const descriptor = openSync(path, "r");
     try {

@@ -10,6 +10,7 @@ import { dirname, join } from "node:path";
 import * as z from "zod";
 import { parseJson } from "../../../checker/base/json.js";
 import { hideInJson } from "../../core/secrets.js";
+import { readInput } from "../../core/inputs.js";
 import { programStateSchema } from "./program-state.js";
 import { exercised, violation } from "./run-outcome.js";
 
@@ -192,7 +193,7 @@ export function openShardFile(file: string): (line: Line) => void {
 
 /** Returns a problem if the file has no valid header. */
 export function readShardFile(file: string): ShardFile | { readonly problem: string } {
-  const texts = readFileSync(file, "utf8").split("\n");
+  const texts = readInput(file).split("\n");
   const isTorn = texts.pop() !== "";
   const split = texts.map(splitLine);
   const lines = split.map(({ json, sum }, i) =>

@@ -1,6 +1,6 @@
 /** Reads what campaigns have left on disk: the results of shards, and known failures. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import {
   findShardFiles,
@@ -12,6 +12,7 @@ import {
 import { type CampaignReport, hasViolation, listOpenQuestions, reportCampaign } from "./campaign-report.js";
 import { findChangeSince } from "./program-state.js";
 import { UsageError } from "../../core/usage-error.js";
+import { readInput } from "../../core/inputs.js";
 
 /** Judges the runs of one shard of several. Whether the campaign passes is decided by `mergeResults`. */
 export function judgeShard(file: string) {
@@ -35,7 +36,7 @@ export function readKnown(file: string, problems: string[]): readonly KnownFailu
     problems.push(`--known ${file}: no such file`);
     return [];
   }
-  const lines = readFileSync(file, "utf8")
+  const lines = readInput(file)
     .split("\n")
     .filter((line) => line.trim() !== "");
   return lines.flatMap((line, i) => {

@@ -3,12 +3,13 @@
  * somebody else, so a folder with links in it is refused.
  */
 
-import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod";
 import { parseJson } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import { hideInJson } from "../../core/secrets.js";
+import { readInput } from "../../core/inputs.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { formatRunId, writeJson } from "../../run/create-run.js";
 import { type Setting, formatArguments } from "./settings.js";
@@ -110,7 +111,7 @@ export function readPlan(dir: string): SweepPlan | { readonly problem: string } 
   const unsafe = readdirSync(dir, { withFileTypes: true }).find((entry) => !entry.isFile() && !entry.isDirectory());
   if (unsafe !== undefined) return { problem: `${join(dir, unsafe.name)}: expected a regular file or a directory` };
   try {
-    const parsed = plan.safeParse(JSON.parse(readFileSync(file, "utf8")));
+    const parsed = plan.safeParse(JSON.parse(readInput(file)));
     if (parsed.success) return parsed.data;
     return {
       problem: `${file}: ${parsed.error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`).join("; ")}`,
@@ -129,7 +130,7 @@ export function readFinished<Result>(dir: string, result: z.ZodType<Result>): re
   if (!existsSync(file)) return [];
   const schema = finishedTask(result);
   const byTask = new Map<string, FinishedTask<Result>>();
-  for (const line of readFileSync(file, "utf8").split("\n")) {
+  for (const line of readInput(file).split("\n")) {
     const parsed = schema.safeParse(parseJson(line));
     if (parsed.success) byTask.set(taskId(parsed.data), parsed.data);
   }

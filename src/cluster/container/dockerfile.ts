@@ -1,11 +1,11 @@
 /** Reads a Dockerfile: the steps that make its files, and how its program starts. */
 
-import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { posix, resolve } from "node:path";
 import type { Instruction } from "dockerfile-ast";
 import { split } from "shlex";
 import { parseJson } from "../../../checker/base/json.js";
+import { readInput } from "../../core/inputs.js";
 import { expandVariables } from "./variables.js";
 
 type Variables = { readonly [name: string]: string };
@@ -59,7 +59,7 @@ export function readDockerfile(build: Build): Stage {
   const globalArgs: Record<string, string> = {};
   let [args, names]: [Record<string, string>, readonly string[]] = [globalArgs, []];
   let count = 0;
-  const content = readFileSync(file, "utf8");
+  const content = readInput(file);
   if (/\0|\\u0000/.test(content)) throw new Error(`${file} has a null byte (expected text)`);
   for (const instruction of DockerfileParser.parse(content).getInstructions()) {
     const stage = stages.get(names[0] ?? "");

@@ -1,6 +1,6 @@
 /** Reads a Compose file: replaces its variables, and brings each key that has several forms into one. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { parseEnv } from "node:util";
@@ -10,6 +10,7 @@ import { isObject } from "../../../checker/base/json.js";
 import { expandVariables } from "../../cluster/container/variables.js";
 import { addSecrets } from "../../core/secrets.js";
 import { NAMED_NODES_MAX } from "../../core/test-spec.js";
+import { readInput } from "../../core/inputs.js";
 
 type Variables = { readonly [name: string]: string };
 type LookUp = (name: string) => string | undefined;
@@ -43,7 +44,7 @@ export function readComposeFile(file: string, settings: Variables): ComposeFile 
     typeof value === "string" ? expandVariables(value, lookUp, addValue) : value;
   const load = (path: string): RawServices => {
     // Every value is text, so that 1.0 and "no" stay as they are written.
-    const data: unknown = parse(readFileSync(path, "utf8"), {
+    const data: unknown = parse(readInput(path), {
       schema: "failsafe",
       customTags: ["null"],
       merge: true,
@@ -114,7 +115,7 @@ const toPairs = (list: unknown): unknown =>
 function readEnvFile(file: string, isRequired: boolean): Variables {
   if (!isRequired && !existsSync(file)) return {};
   const values: Record<string, string> = {};
-  for (const [name, text] of Object.entries(parseEnv(readFileSync(file, "utf8")))) values[name] = String(text);
+  for (const [name, text] of Object.entries(parseEnv(readInput(file)))) values[name] = String(text);
   const lookUp: LookUp = (name) => values[name] ?? process.env[name];
   // Only in braces, because passwords contain dollar signs.
   const expanded = Object.fromEntries(

@@ -1,6 +1,6 @@
 /** Translates a Compose file (Compose Specification, "Services") into the definitions of nodes. */
 
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { split } from "shlex";
 import { errorMessage } from "../../../checker/base/text.js";
@@ -16,6 +16,7 @@ import {
 import { escapeBraces, type NodeDefinition, type NodeRole } from "../../cluster/node-definition.js";
 import { expandVariables } from "../../cluster/container/variables.js";
 import { UsageError } from "../../core/usage-error.js";
+import { readInput } from "../../core/inputs.js";
 import { type ComposeFile, readComposeFile, type Service } from "./compose-file.js";
 
 type Variables = { readonly [name: string]: string };
@@ -188,7 +189,7 @@ function findOwnImage({ services }: ComposeFile, roles: ReadonlyMap<string, Node
   );
   // An image that it builds on is not the one that it makes.
   const bases =
-    readFileSync(file, "utf8")
+    readInput(file)
       .match(/^\s*FROM\s.*/gim)
       ?.flatMap((line) => line.split(/\s+/)) ?? [];
   const [only = null, ...more] = new Set(images.filter((image) => !bases.includes(image) && !isImageOfProgram(image)));

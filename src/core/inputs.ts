@@ -1,0 +1,55 @@
+/**
+ * The files that the current command reads, so that no output replaces one of them.
+ *
+ * Files are compared by device and inode. That recognises symbolic links, hard links and every other spelling of a path.
+ */
+
+import { readFileSync, statSync } from "node:fs";
+import { UsageError } from "./usage-error.js";
+
+type ListPaths = () => readonly string[];
+
+/** Null outside of a command: the library has no outputs that the user names. */
+let inputs: Set<string | ListPaths> | null = null;
+
+/** Begins a command. */
+export function forgetInputs(): void {
+  inputs = new Set();
+}
+
+/** The file need not exist. A function is for paths that take time to find: it is called only if an output exists already. */
+export function recordInput(input: string | ListPaths): void {
+  inputs?.add(input);
+}
+
+/** The text of a file of the user. */
+export function readInput(file: string): string {
+  recordInput(file);
+  return readFileSync(file, "utf8");
+}
+
+/**
+ * `writeOutput` calls it. A command that works or prints first also calls it as soon as it has read its inputs.
+ *
+ * @throws UsageError if the output is one of the inputs
+ */
+export function requireNoInput(output: string | undefined): void {
+  const identity = output === undefined ? null : identify(output);
+  if (identity === null) return;
+  const paths = [...(inputs ?? [])].flatMap((input) => (typeof input === "string" ? input : input()));
+  const same = paths.find((path) => identify(path) === identity);
+  if (same === undefined) return;
+  throw new UsageError(`cannot write ${output}:`, [
+    `it would replace ${same}, which is an input of this command (expected another file)`,
+  ]);
+}
+
+/** Null if there is no such file. */
+function identify(path: string): string | null {
+  try {
+    const { dev, ino } = statSync(path, { bigint: true });
+    return `${dev} ${ino}`;
+  } catch {
+    return null;
+  }
+}
