@@ -149,9 +149,9 @@ export function formatBugs(mode: string | undefined): string {
   return bugs.map(describeBug).join("\n");
 }
 
-const describeBug = ({ name, mode, breaks, description, workload, nemesis, flags, shows }: PlantedBug): string =>
+const describeBug = ({ name, mode, breaks, description, workload, nemesis, flags }: PlantedBug): string =>
   [
-    `${name} (${mode}): breaks ${breaks}${shows === "cluster" ? "" : ", but only with a rare order of events"}`,
+    `${name} (${mode}): breaks ${breaks}`,
     `  ${description}`,
     `  kvtest run --mode ${mode} --bug ${name} --workload ${workload} --nemesis ${nemesis} ${flags ?? ""}`.trimEnd(),
     "",

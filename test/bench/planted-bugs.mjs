@@ -3,6 +3,8 @@
 //
 //   node test/bench/planted-bugs.mjs [runs for each bug] [beginning of the bugs' names]
 //
+// Most of the bugs are patches, and for each of those it builds a variant of kvtest.
+//
 // With 100 runs it finds 45 of 57. The others need a coincidence that a run of about seven trials seldom has:
 // - abd-ack-before-fsync, quorum-ack-before-fsync: several nodes with slow disks crash right after a write.
 // - raft-term-not-durable, raft-vote-not-durable, leader-vote-not-durable: a voter restarts between the requests of two candidates.
@@ -16,16 +18,18 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { PLANTED_BUGS } from "../../dist/src/reference/server/protocol/planted-bugs.js";
+import { createJiti } from "jiti";
+
+/** @type {{ ALL_BUGS: { name: string }[], buildKvtest: (name: string, dir: string) => string }} */
+const { ALL_BUGS, buildKvtest } = await createJiti(import.meta.url).import("../reference/server/hunt/variants.ts");
 
 const [runs = "100", prefix = ""] = process.argv.slice(2);
-const kvtest = fileURLToPath(new URL("../../dist/src/cli/main.js", import.meta.url));
-const names = PLANTED_BUGS.map(({ name }) => name).filter((name) => name.startsWith(prefix));
+const names = ALL_BUGS.map(({ name }) => name).filter((name) => name.startsWith(prefix));
 const cwd = mkdtempSync(join(tmpdir(), "kvtest-bench-"));
 const missed = [];
 try {
   for (const name of names) {
+    const kvtest = buildKvtest(name, cwd);
     const words = ["campaign", "--simulate", "--fail-fast", "--json", "--jobs", "1", "--bug", name, "--runs", runs];
     const { stdout, stderr } = spawnSync(process.execPath, [kvtest, ...words], { cwd, encoding: "utf8" });
     if (!stdout.startsWith("{")) throw new Error(stderr);

@@ -17,7 +17,7 @@ export interface SimulationSettings extends Pick<SimulatedClusterOptions, "netwo
   /** Changes how clients use the cluster. */
   readonly wrap?: (clients: ClusterClients, history: HistoryWriter) => ClusterClients;
   /** Default: what the settings of the test configure. */
-  readonly store?: Pick<StoreConfig, "nodes" | "protocol" | "datacenters" | "bug">;
+  readonly store?: Pick<StoreConfig, "nodes" | "protocol" | "datacenters">;
 }
 
 /** The configuration of the reference store in this test. */

@@ -12,7 +12,7 @@ test.each([
   ["reading", "1000"],
   ["linearizability", "1000"],
   ["isolation", "growth", "100"],
-  ["planted-bugs", "2", "abd-no-q"],
+  ["planted-bugs", "2", "abd-no-"],
 ])("%s", (name, ...sizes) => {
   const words = [join(repoRoot, `test/bench/${name}.mjs`), ...sizes];
   const { status, stdout, stderr } = spawnSync(process.execPath, words, { encoding: "utf8" });

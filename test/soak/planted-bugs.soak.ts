@@ -1,10 +1,11 @@
 /** Campaigns accuse no correct mode. How many planted bugs they find is measured by `test/bench/planted-bugs.mjs`. */
 
 import { rmSync } from "node:fs";
+import { execa } from "execa";
 import { afterAll, expect, test } from "vitest";
 import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
-import { PLANTED_BUGS } from "../../src/reference/server/protocol/planted-bugs.js";
-import { freshDir, kvtest } from "../cli/kvtest.js";
+import { freshDir, kvtest, program } from "../cli/kvtest.js";
+import { ALL_BUGS, buildKvtest } from "../reference/server/hunt/variants.js";
 
 /** For each bug. A count of runs gives the same result on every machine, and these take up to a minute of processor time. */
 const RUNS = 100;
@@ -12,15 +13,16 @@ const RUNS = 100;
 const dir = freshDir();
 afterAll(() => rmSync(dir, { recursive: true }));
 
-async function campaign(...options: readonly string[]) {
-  const { exitCode, stdout } = await kvtest(["campaign", "--simulate", "--fail-fast", "--json", ...options], dir);
+async function campaign(main: string, ...options: readonly string[]) {
+  const words = [main, "campaign", "--simulate", "--fail-fast", "--json", ...options];
+  const { exitCode, stdout } = await execa(process.execPath, words, { cwd: dir, reject: false });
   return { exitCode, report: JSON.parse(stdout) as CampaignReport };
 }
 
 test("what a campaign finds with a planted bug is a violation that the same test does not have without it", async () => {
   let checked = 0;
-  for (const { name } of PLANTED_BUGS) {
-    const { report } = await campaign("--bug", name, "--runs", String(RUNS), "--jobs", "1");
+  for (const { name } of ALL_BUGS) {
+    const { report } = await campaign(buildKvtest(name, dir), "--bug", name, "--runs", String(RUNS), "--jobs", "1");
     const { violations, error } = report.tests[0]!;
     expect(error, name).toBeNull();
     for (const { failures } of violations) {
@@ -34,6 +36,6 @@ test("what a campaign finds with a planted bug is a violation that the same test
 
 test("without a bug, thousands of drawn tests pass, and few prove nothing", async () => {
   const seed = String(Date.now() % 2 ** 31);
-  const { exitCode, report } = await campaign("--runs", "3000", "--seed", seed, "--allow-unknown", "5");
+  const { exitCode, report } = await campaign(program, "--runs", "3000", "--seed", seed, "--allow-unknown", "5");
   expect(exitCode, JSON.stringify(report.tests, null, 1)).toBe(0);
 });

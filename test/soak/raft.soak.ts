@@ -3,13 +3,13 @@
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import { huntBug, createBugHunt, huntWithSeed, withoutBug } from "../reference/server/hunt/hunt.js";
-import { PLANTED_BUGS } from "../../src/reference/server/protocol/planted-bugs.js";
+import { ALL_BUGS } from "../reference/server/hunt/variants.js";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
 import { killAll } from "../reference/server/kill-all.js";
 import { raftConfig } from "../reference/server/protocol/single-node.js";
 import { RealCluster } from "../reference/server/real-node.js";
 
-for (const bug of PLANTED_BUGS.filter(({ mode }) => mode === "raft" || mode === "leader")) {
+for (const bug of ALL_BUGS.filter(({ mode }) => mode === "raft" || mode === "leader")) {
   test(`${bug.name} is found within 2,000 seeds, and the correct protocol is never invalid in 200`, async () => {
     const hunt = createBugHunt(bug);
     const seed = (await huntBug(hunt, 2000))?.seed;

@@ -1,8 +1,7 @@
 /** Creates the protocol core for a configuration. */
 
-import type { GossipConfig, Json, ProtocolConfig, QuorumConfig } from "./protocol/wire.js";
+import type { GossipConfig, ProtocolConfig, QuorumConfig } from "./protocol/wire.js";
 import { AbdCore } from "./protocol/abd.js";
-import { bugChecker } from "./protocol/planted-bugs.js";
 import { GossipCore } from "./protocol/gossip.js";
 import { lastWriteWins } from "./protocol/last-write-wins.js";
 import { LeaderCore } from "./protocol/leader.js";
@@ -12,8 +11,7 @@ import { QuorumCore } from "./quorum/core.js";
 import { ElectedLeaderCore } from "./raft/elected-leader.js";
 import { RaftCore } from "./raft/raft.js";
 import { SequencerCore } from "./protocol/sequencer.js";
-import { lossyVectorClock, vectorClock, vectorClocks } from "./protocol/vector-clock.js";
-import type { Versioning } from "./protocol/versioning.js";
+import { vectorClock, vectorClocks } from "./protocol/vector-clock.js";
 
 export function createCore(config: ProtocolConfig, given: Members): Core {
   // It is for the checkers to find a planted bug.
@@ -42,20 +40,7 @@ export function createCore(config: ProtocolConfig, given: Members): Core {
 function quorumCore(config: QuorumConfig, members: Members): Core {
   if (config.versioning === "lww") return new QuorumCore(config, members, lastWriteWins);
   const { siblings = "client", versionsMax: entriesMax = null } = config;
-  const versioning = vectorClocks({ siblings, entriesMax });
-  const drops = bugChecker(members)("quorum-sibling-dropped");
-  return new QuorumCore(config, members, drops ? withoutNewSiblings(versioning) : versioning);
-}
-
-/** The planted bug `quorum-sibling-dropped`: a concurrent value is treated as an old one. */
-function withoutNewSiblings<State extends Json>(versioning: Versioning<State>): Versioning<State> {
-  return {
-    ...versioning,
-    merge: (a, b) => {
-      const merged = versioning.merge(a, b);
-      return versioning.values(merged).length > versioning.values(a).length ? a : merged;
-    },
-  };
+  return new QuorumCore(config, members, vectorClocks({ siblings, entriesMax }));
 }
 
 function gossipCore(config: GossipConfig, members: Members): Core {
@@ -63,11 +48,7 @@ function gossipCore(config: GossipConfig, members: Members): Core {
   if (config.versioning === "counter") return new GossipCore(config, members, counterVersions);
   return config.versioning === "timestamp"
     ? new GossipCore(config, members, lastWriteWins)
-    : new GossipCore(config, members, siblingsOf(members));
-}
-
-function siblingsOf(members: Members): typeof vectorClock {
-  return bugChecker(members)("gossip-sibling-dropped") ? lossyVectorClock : vectorClock;
+    : new GossipCore(config, members, vectorClock);
 }
 
 /** Identifies the format of the log's entries. A node refuses to open a log that was written in another format. */

@@ -13,7 +13,6 @@
  */
 
 import type { AbdConfig, Json, NodeName, Reply, Request } from "./wire.js";
-import { bugChecker } from "./planted-bugs.js";
 import { Deadlines } from "./deadlines.js";
 import { ReplicationDelay } from "./delay.js";
 import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
@@ -55,7 +54,6 @@ interface StorePhase {
 
 export class AbdCore implements Core {
   readonly #members: Members;
-  readonly #hasBug: ReturnType<typeof bugChecker>;
   readonly #delay: ReplicationDelay;
   readonly #incarnation: Incarnation;
   readonly #state = new Map<string, Held>();
@@ -65,11 +63,10 @@ export class AbdCore implements Core {
   constructor(config: AbdConfig, members: Members) {
     this.#members = members;
     this.#incarnation = new Incarnation(members.previousStarts);
-    this.#hasBug = bugChecker(members);
     this.#delay = new ReplicationDelay(config.replicationDelayMs, members);
     this.#open = new Deadlines("deadline", config.quorumTimeoutMs);
     const half = Math.floor((members.peers.length + 1) / 2);
-    this.#majority = this.#hasBug("abd-majority-off-by-one") ? half : half + 1;
+    this.#majority = members.bug === "abd-majority-off-by-one" ? half : half + 1;
   }
 
   step(input: Input): readonly Effect[] {
@@ -139,7 +136,7 @@ export class AbdCore implements Core {
     const query: QueryPhase = { kind: "asking", ...ask, held, answered: false };
     const op = this.#incarnation.nextOp();
     this.#open.add(op, query, now.nowMs, effects);
-    if (ask.write !== null && this.#hasBug("abd-no-query")) {
+    if (ask.write !== null && this.#members.bug === "abd-no-query") {
       this.#store(op, query, now, effects);
       return;
     }
@@ -149,11 +146,12 @@ export class AbdCore implements Core {
 
   #progress(op: number, query: QueryPhase, now: Now, effects: Effect[]): void {
     if (query.held.size < this.#majority) return;
+    const writesBack = this.#members.bug !== "abd-no-write-back";
     if (!query.answered) {
       const best = greatest(query.held.values());
       const agreed = [...query.held.values()].filter((held) => same(held, best)).length;
       const isRead = query.write === null;
-      if (!isRead || (agreed < this.#majority && !this.#hasBug("abd-no-write-back"))) {
+      if (!isRead || (agreed < this.#majority && writesBack)) {
         this.#store(op, query, now, effects);
         return;
       }
@@ -161,7 +159,7 @@ export class AbdCore implements Core {
       query.answered = true;
       effects.push({ kind: "reply", id: query.id, reply: { ok: true, value: best?.value ?? null } });
     }
-    if (!this.#hasBug("abd-no-write-back")) this.#repair(query, effects);
+    if (writesBack) this.#repair(query, effects);
     if (query.held.size > this.#members.peers.length) this.#open.delete(op);
   }
 
@@ -232,20 +230,11 @@ export class AbdCore implements Core {
         this.#send(from, { kind: "fetched", op: message.op, held: this.#state.get(message.key) ?? null }, effects);
         break;
       case "store":
-        if (this.#hasBug("abd-ack-before-fsync") && message.op !== null) {
-          this.#send(from, { kind: "stored", op: message.op }, effects);
-          this.#keep(message.key, message.held, effects);
-          break;
-        }
         this.#keep(message.key, message.held, effects);
         if (message.op !== null) this.#send(from, { kind: "stored", op: message.op }, effects);
         break;
       case "fetched": {
         const query = this.#open.get(message.op);
-        if (query?.kind === "storing" && this.#hasBug("abd-late-reply-counted")) {
-          query.storedBy.add(from);
-          this.#stored(message.op, query, effects);
-        }
         if (query?.kind !== "asking" || query.held.has(from)) break;
         query.held.set(from, message.held);
         this.#progress(message.op, query, now, effects);
@@ -279,7 +268,6 @@ export class AbdCore implements Core {
   #keep(key: string, held: Held, effects: Effect[]): void {
     const mine = this.#state.get(key) ?? null;
     if (!isGreater(held, mine)) return;
-    if (this.#hasBug("abd-no-tie-break") && held.version[0] === mine?.version[0]) return;
     this.#members.invariants?.assert(held.version[0] >= (mine?.version[0] ?? 0), "a version never decreases (P5)");
     this.#state.set(key, held);
     effects.push({ kind: "persist", entry: { key, held } });

@@ -10,7 +10,6 @@
  */
 
 import type { GossipConfig, Json, NodeName, Reply, Request } from "./wire.js";
-import { bugChecker } from "./planted-bugs.js";
 import { Deadlines } from "./deadlines.js";
 import { ReplicationDelay } from "./delay.js";
 import { draw } from "../../../../checker/base/random.js";
@@ -43,7 +42,6 @@ const ANTI_ENTROPY = "anti-entropy";
 export class GossipCore<State extends Json> implements Core {
   readonly #config: GossipConfig;
   readonly #members: Members;
-  readonly #hasBug: ReturnType<typeof bugChecker>;
   readonly #versioning: Versioning<State>;
   readonly #delay: ReplicationDelay;
   readonly #incarnation: Incarnation;
@@ -56,7 +54,6 @@ export class GossipCore<State extends Json> implements Core {
     this.#config = config;
     this.#members = members;
     this.#incarnation = new Incarnation(members.previousStarts);
-    this.#hasBug = bugChecker(members);
     this.#versioning = versioning;
     this.#delay = new ReplicationDelay(config.replicationDelayMs, members);
     this.#open = new Deadlines("deadline", config.quorumTimeoutMs);
@@ -155,15 +152,13 @@ export class GossipCore<State extends Json> implements Core {
     const { key } = write;
     const stamp = { node: this.#name, clockMs: now.clockMs, sequence: ++this.#sequence };
     const state = this.#versioning.write(this.#state.get(key) ?? null, write, stamp);
-    if (this.#hasBug("gossip-ack-before-fsync")) effects.push({ kind: "reply", id, reply: DONE });
     this.#set(key, state, effects);
     const waits = this.#config.propagation === "strong" && this.#members.peers.length > 0;
     const op = waits ? this.#incarnation.nextOp() : null;
     const message: Message<State> = { kind: "update", op, key, state };
     for (const peer of this.#members.peers) effects.push(this.#delay.send(peer, message));
-    if (op === null) {
-      if (!this.#hasBug("gossip-ack-before-fsync")) effects.push({ kind: "reply", id, reply: DONE });
-    } else this.#open.add(op, { id, key, state, heldBy: new Set() }, now.nowMs, effects);
+    if (op === null) effects.push({ kind: "reply", id, reply: DONE });
+    else this.#open.add(op, { id, key, state, heldBy: new Set() }, now.nowMs, effects);
   }
 
   #message(from: NodeName, message: Message<State>, effects: Effect[]): void {
@@ -176,7 +171,7 @@ export class GossipCore<State extends Json> implements Core {
         const write = this.#open.get(message.op);
         if (write === undefined) break;
         write.heldBy.add(from);
-        if (write.heldBy.size < this.#members.peers.length && !this.#hasBug("gossip-ack-after-first-replica")) break;
+        if (write.heldBy.size < this.#members.peers.length) break;
         const { invariants } = this.#members;
         invariants?.assert(
           invariants.listPeers(GossipCore<State>).every((peer) => peer.#includes(write.key, write.state)),
@@ -244,7 +239,7 @@ export class GossipCore<State extends Json> implements Core {
 
   #merge(key: string, state: State, effects: Effect[]): void {
     const held = this.#state.get(key) ?? null;
-    const takesIt = held === null || this.#hasBug("gossip-last-arrival-wins");
+    const takesIt = held === null || this.#members.bug === "gossip-last-arrival-wins";
     const merged = takesIt ? state : this.#versioning.merge(held, state);
     if (merged !== held && (held === null || !sameJson(merged, held))) this.#set(key, merged, effects);
     this.#members.invariants?.assert(this.#includes(key, state), "a replica has what it received (P6)");

@@ -17,7 +17,6 @@
 
 import { isReadOnlyTxn, runMicroOps } from "../../../../checker/base/micro-op.js";
 import type { Json, LeaderConfig, MicroOp, NodeName, Reply, Request } from "./wire.js";
-import { type BugName, bugChecker } from "./planted-bugs.js";
 import { ReplicationProgress } from "./replication-progress.js";
 import { Deadlines } from "./deadlines.js";
 import { ReplicationDelay } from "./delay.js";
@@ -61,9 +60,6 @@ export class LeaderCore implements Core {
   readonly #members: Members;
   #isLeader: boolean;
   readonly #naive: NaiveFailover | null;
-  readonly #hasBug: (name: BugName) => boolean;
-  /** The planted bug `leader-cas-not-atomic`: cas operations that have compared but not written yet. */
-  readonly #compared: { readonly id: number; readonly key: string; readonly to: Json }[] = [];
   /** Entries in the log. */
   #entries = 0;
   readonly #incarnation: Incarnation;
@@ -80,7 +76,6 @@ export class LeaderCore implements Core {
     this.#config = config;
     this.#members = members;
     this.#incarnation = new Incarnation(members.previousStarts);
-    this.#hasBug = bugChecker(members);
     this.#isLeader = config.leader === members.self;
     this.#naive = config.failover === "naive" ? new NaiveFailover(config.leader, members) : null;
     this.#writes = new Deadlines("write-deadline", config.quorumTimeoutMs);
@@ -102,9 +97,6 @@ export class LeaderCore implements Core {
     const effects = this.#step(input);
     for (const { kind } of effects) if (kind === "persist") this.#entries++;
     this.#compactIfLong(effects);
-    // The planted bug: replies and acknowledgements do not wait for the disk.
-    if (this.#hasBug("leader-ack-before-fsync"))
-      effects.sort((a, b) => Number(a.kind === "persist") - Number(b.kind === "persist"));
     return effects;
   }
 
@@ -113,11 +105,7 @@ export class LeaderCore implements Core {
     if (this.#entries <= compactAfter + COMPACT_FACTOR * this.#versions.size) return;
     // Atomic groups that some follower still lacks must stay together, because acknowledgements are not in the log.
     const held = this.#versions.entries(this.#progress.unacknowledgedGroups());
-    const entries = [
-      this.#incarnation.entry(),
-      this.#syncedVersion.entry(),
-      ...(this.#hasBug("leader-compaction-loses-last-key") ? held.slice(0, -1) : held),
-    ];
+    const entries = [this.#incarnation.entry(), this.#syncedVersion.entry(), ...held];
     this.#entries = entries.length;
     effects.push({ kind: "compact", entries });
   }
@@ -174,7 +162,7 @@ export class LeaderCore implements Core {
     this.#incarnation.start(effects);
     // Acknowledgements are not in the log. After a restart the leader asks its followers, and resends what they may
     // lack.
-    if (this.#isLeader && !this.#hasBug("leader-restart-no-resend"))
+    if (this.#isLeader)
       this.#progress.markAllUnacknowledged(this.#versions.keys(), this.#naive === null ? nowMs : null, effects);
   }
 
@@ -197,10 +185,7 @@ export class LeaderCore implements Core {
         if (!this.#isLeader) answer(this.#notLeader());
         else if (!sameJson(this.#versions.valueOf(request.key), request.from))
           answer(mismatch(this.#versions.valueOf(request.key)));
-        else if (this.#hasBug("leader-cas-not-atomic")) {
-          this.#compared.push({ id, key: request.key, to: request.to });
-          effects.push({ kind: "timer", name: "compared", afterMs: 2 });
-        } else this.#write(id, request.key, request.to, nowMs, effects);
+        else this.#write(id, request.key, request.to, nowMs, effects);
         break;
       case "txn":
         if (this.#isLeader) this.#transactions.start(id, request.ops, nowMs, effects);
@@ -267,7 +252,7 @@ export class LeaderCore implements Core {
         const acks: Ack[] = message.entries.map((entry) => {
           // P5 never-older: an old version is dropped but still acknowledged, because the newer one replaces it.
           const before = this.#versions.versionOf(entry.key);
-          if (this.#versions.store(entry, this.#hasBug("leader-no-version-check")))
+          if (this.#versions.store(entry, this.#members.bug === "leader-no-version-check"))
             effects.push({ kind: "persist", entry });
           this.#members.invariants?.assert(
             this.#versions.versionOf(entry.key) === Math.max(before, entry.version),
@@ -369,9 +354,7 @@ export class LeaderCore implements Core {
       else this.#progress.stop();
     } else if (name === this.#naive?.timer) {
       if (this.#naive.tick(nowMs, effects)) this.#resendAll(effects);
-    } else if (name === "compared")
-      for (const { id, key, to } of this.#compared.splice(0)) this.#write(id, key, to, nowMs, effects);
-    else if (name === this.#transactions.timer) this.#transactions.runDueSteps(nowMs, effects);
+    } else if (name === this.#transactions.timer) this.#transactions.runDueSteps(nowMs, effects);
   }
 
   #forget(write: WaitingWrite): void {

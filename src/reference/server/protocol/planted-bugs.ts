@@ -1,16 +1,11 @@
 /**
- * Planted bugs: realistic mistakes in the replication protocols, so that tests can show that the checkers find them.
+ * Planted bugs: classic mistakes in the replication protocols, with which users can see the checkers find a violation.
  *
- * Each is a single deviation in one core, and is off unless the node's configuration names it. A core calls
- * `const hasBug = bugChecker(members)` and then checks `if (hasBug("abd-no-write-back"))` where the mistake is made. To
- * add a bug, add an entry here and such an `if`; the compiler checks the names.
+ * Each breaks one rule of one protocol, where its core compares `members.bug` with the name. Real processes reveal each of
+ * them within a few runs. Bugs that only measure the checkers are patches, in `test/reference/server/hunt/patched-bugs.ts`.
  */
 
 import type { ProtocolConfig } from "./wire.js";
-import type { Members } from "./protocol.js";
-import { LEADER_BUGS } from "./leader-bugs.js";
-import { RAFT_BUGS } from "./raft-bugs.js";
-import { QUORUM_BUGS } from "./quorum-bugs.js";
 
 export interface PlantedBug {
   readonly name: string;
@@ -24,33 +19,67 @@ export interface PlantedBug {
   readonly nemesis: string;
   /** Further flags that are needed to reveal it. */
   readonly flags?: string;
-  /**
-   * `cluster`: real processes reveal it within a few runs. `scheduler`: it needs a rare order of events or a power
-   * failure.
-   */
-  readonly shows: "cluster" | "scheduler";
 }
 
 export const PLANTED_BUGS = [
   {
-    name: "gossip-ack-before-fsync",
-    mode: "gossip",
+    name: "leader-no-version-check",
+    mode: "leader",
     breaks: "converges",
-    description: "a write succeeds before it is in the log, and is sent to the other replicas only afterwards",
-    workload: "unique-register",
-    nemesis: "kill",
-    flags: "--set anti-entropy=200 --replication-delay 0..60",
-    shows: "scheduler",
+    description: "a follower takes whatever arrives last, without comparing versions",
+    workload: "register",
+    nemesis: "none",
+    flags: "--replication-delay 0..60",
   },
   {
-    name: "gossip-ack-after-first-replica",
-    mode: "gossip",
+    name: "raft-no-election-restriction",
+    mode: "raft",
+    breaks: "linearizable",
+    description: "nodes vote for a candidate whose log lacks entries of their own",
+    workload: "register",
+    nemesis: "partition,kill",
+  },
+  {
+    name: "raft-ack-before-quorum",
+    mode: "raft",
+    breaks: "linearizable",
+    description: "a leader commits an entry and replies as soon as its own log has it",
+    workload: "register",
+    nemesis: "partition",
+  },
+  {
+    name: "raft-conflict-not-truncated",
+    mode: "raft",
+    breaks: "converges",
+    description: "a follower keeps its own entry where the leader has a different one, and acknowledges the leader's",
+    workload: "register",
+    nemesis: "partition,kill",
+  },
+  {
+    name: "raft-no-read-index",
+    mode: "raft",
+    breaks: "linearizable",
+    description: "a leader answers reads from its own state without confirming that it still leads",
+    workload: "register",
+    nemesis: "partition",
+  },
+  {
+    name: "quorum-read-ignores-replies",
+    mode: "quorum",
     breaks: "regular",
-    description: "a write with strong propagation succeeds when the first other replica has it",
+    description: "a read waits for its quorum but returns the value that its coordinator held before",
     workload: "unique-register",
     nemesis: "none",
-    flags: "--set propagation=strong --replication-delay 0..60",
-    shows: "cluster",
+    flags: "--replication-delay 0..60",
+  },
+  {
+    name: "quorum-read-repair-overwrites",
+    mode: "quorum",
+    breaks: "regular",
+    description: "read repair replaces the value of a replica even if that value is newer",
+    workload: "unique-register",
+    nemesis: "none",
+    flags: "--replication-delay 0..60",
   },
   {
     name: "gossip-last-arrival-wins",
@@ -60,17 +89,6 @@ export const PLANTED_BUGS = [
     workload: "unique-register",
     nemesis: "none",
     flags: "--set anti-entropy=200 --replication-delay 0..60",
-    shows: "cluster",
-  },
-  {
-    name: "gossip-sibling-dropped",
-    mode: "gossip",
-    breaks: "converges",
-    description: "when siblings are merged only one is kept, even if another was written later",
-    workload: "unique-register",
-    nemesis: "partition",
-    flags: "--set versioning=vector-clock --set anti-entropy=200",
-    shows: "cluster",
   },
   {
     name: "sequencer-read-without-waiting",
@@ -80,66 +98,6 @@ export const PLANTED_BUGS = [
     workload: "register",
     nemesis: "none",
     flags: "--replication-delay 0..60",
-    shows: "cluster",
-  },
-  {
-    name: "sequencer-retry-ordered-twice",
-    mode: "sequencer",
-    breaks: "linearizable",
-    description: "a write without a reply is sent again, and the sequencer assigns the duplicate a second position",
-    workload: "register",
-    nemesis: "partition,delay",
-    flags: "--replication-delay 0..60",
-    shows: "cluster",
-  },
-  {
-    name: "sequencer-cas-on-stale-copy",
-    mode: "sequencer",
-    breaks: "linearizable",
-    description: "a cas compares with the asked replica's own value and is then ordered as a plain write",
-    workload: "register",
-    nemesis: "none",
-    flags: "--replication-delay 0..60",
-    shows: "cluster",
-  },
-  {
-    name: "sequencer-skips-gap",
-    mode: "sequencer",
-    breaks: "converges",
-    description: "a replica that missed some entries applies the ones after them",
-    workload: "unique-register",
-    nemesis: "partition,kill",
-    shows: "scheduler",
-  },
-  {
-    name: "sequencer-ack-before-quorum",
-    mode: "sequencer",
-    breaks: "regular",
-    description: "a write succeeds when one replica has it, whatever the write quorum is",
-    workload: "unique-register",
-    nemesis: "none",
-    flags: "--set reads=eventual --read-quorum majority --replication-delay 0..60",
-    shows: "cluster",
-  },
-  {
-    name: "abd-late-reply-counted",
-    mode: "abd",
-    breaks: "linearizable",
-    description: "a late reply to the first phase is counted for the second phase",
-    workload: "register",
-    nemesis: "none",
-    flags: "--replication-delay 0..60",
-    shows: "cluster",
-  },
-  {
-    name: "abd-no-tie-break",
-    mode: "abd",
-    breaks: "linearizable",
-    description: "of two writes with the same count a replica keeps the one that arrived first",
-    workload: "register",
-    nemesis: "none",
-    flags: "--replication-delay 0..60",
-    shows: "cluster",
   },
   {
     name: "abd-majority-off-by-one",
@@ -149,16 +107,14 @@ export const PLANTED_BUGS = [
     workload: "register",
     nemesis: "partition",
     flags: "--replication-delay 0..60",
-    shows: "cluster",
   },
   {
-    name: "abd-ack-before-fsync",
+    name: "abd-no-query",
     mode: "abd",
     breaks: "linearizable",
-    description: "a replica acknowledges a value before it is in its log",
+    description: "a write takes the next version after its coordinator's own, without asking a majority",
     workload: "register",
-    nemesis: "kill",
-    shows: "scheduler",
+    nemesis: "partition",
   },
   {
     name: "abd-no-write-back",
@@ -168,20 +124,7 @@ export const PLANTED_BUGS = [
     workload: "register",
     nemesis: "kill",
     flags: "--replication-delay 0..60",
-    shows: "cluster",
   },
-  {
-    name: "abd-no-query",
-    mode: "abd",
-    breaks: "linearizable",
-    description: "a write takes the next version after its coordinator's own, without asking a majority",
-    workload: "register",
-    nemesis: "partition",
-    shows: "cluster",
-  },
-  ...QUORUM_BUGS,
-  ...LEADER_BUGS,
-  ...RAFT_BUGS,
 ] as const satisfies readonly PlantedBug[];
 
 export type BugName = (typeof PLANTED_BUGS)[number]["name"];
@@ -189,17 +132,4 @@ export type BugName = (typeof PLANTED_BUGS)[number]["name"];
 /** null: there is no bug of this name. */
 export function findPlantedBug(name: string): (PlantedBug & { readonly name: BugName }) | null {
   return PLANTED_BUGS.find((bug) => bug.name === name) ?? null;
-}
-
-/** A bug of the Raft core, which raft mode and leader mode with failover share, without the mode in front. */
-type RaftBugName<Name = BugName> = Name extends `${"raft" | "leader"}-${infer Rest}` ? Rest : never;
-export type RaftBugChecker = (name: RaftBugName) => boolean;
-
-export function raftBugChecker({ bug }: Members, mode: "raft" | "leader"): RaftBugChecker {
-  return (name) => bug === `${mode}-${name}`;
-}
-
-/** Returns a function that tells whether this node has a given bug. */
-export function bugChecker({ bug }: Members): (name: BugName) => boolean {
-  return (name) => bug === name;
 }

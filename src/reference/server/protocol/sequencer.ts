@@ -12,11 +12,10 @@
  * before it sends it to others (P1).
  */
 
-import type { Json, NodeName, Reply, Request, SequencerConfig } from "./wire.js";
-import { bugChecker } from "./planted-bugs.js";
+import type { Json, NodeName, Reply, SequencerConfig } from "./wire.js";
 import { Deadlines } from "./deadlines.js";
 import { ReplicationDelay } from "./delay.js";
-import { isArray, isCount, isObject, sameJson } from "../../../../checker/base/json.js";
+import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
 import { isBootEntry, Incarnation } from "./incarnation.js";
 import type { Core, Effect, Input, Members, Now } from "./protocol.js";
 import { isOrderedWrite, type OrderedWrite, type OrderedEntry, OrderedLog } from "./ordered-log.js";
@@ -63,7 +62,6 @@ const BATCH_MAX = 256;
 export class SequencerCore implements Core {
   readonly #config: SequencerConfig;
   readonly #members: Members;
-  readonly #hasBug: ReturnType<typeof bugChecker>;
   readonly #delay: ReplicationDelay;
   readonly #incarnation: Incarnation;
   readonly #log = new OrderedLog();
@@ -73,7 +71,6 @@ export class SequencerCore implements Core {
     this.#config = config;
     this.#members = members;
     this.#incarnation = new Incarnation(members.previousStarts);
-    this.#hasBug = bugChecker(members);
     this.#delay = new ReplicationDelay(config.replicationDelayMs, members);
     this.#open = new Deadlines("deadline", config.quorumTimeoutMs);
   }
@@ -101,7 +98,6 @@ export class SequencerCore implements Core {
         if (input.name === this.#open.timer) this.#expire(input.nowMs, effects);
         if (input.name === CATCH_UP) {
           this.#requestMissing(effects);
-          if (this.#hasBug("sequencer-retry-ordered-twice")) this.#resendWrites(effects);
           effects.push({ kind: "timer", name: CATCH_UP, afterMs: CATCH_UP_MS });
         }
         break;
@@ -127,7 +123,7 @@ export class SequencerCore implements Core {
         this.#change(id, { f: "write", key: request.key, value: request.value }, input, effects);
         break;
       case "cas":
-        this.#cas(id, request, input, effects);
+        this.#change(id, { f: "cas", key: request.key, from: request.from, value: request.to }, input, effects);
         break;
       case "txn":
         answer({ ok: false, error: "unsupported", message: "transactions need a leader; the mode is sequencer" });
@@ -148,16 +144,6 @@ export class SequencerCore implements Core {
     }
   }
 
-  #cas(id: number, { key, from, to }: Request & { readonly op: "cas" }, now: Now, effects: Effect[]): void {
-    if (!this.#hasBug("sequencer-cas-on-stale-copy")) {
-      this.#change(id, { f: "cas", key, from, value: to }, now, effects);
-    } else if (sameJson(this.#log.valueOf(key), from)) this.#change(id, { f: "write", key, value: to }, now, effects);
-    else {
-      const message = `found ${JSON.stringify(this.#log.valueOf(key))}`;
-      effects.push({ kind: "reply", id, reply: { ok: false, error: "mismatch", message } });
-    }
-  }
-
   #change(id: number, change: OrderedWrite, now: Now, effects: Effect[]): void {
     const op = this.#incarnation.nextOp();
     this.#open.add(op, { kind: "writing", id, change, storedBy: new Set(), result: null }, now.nowMs, effects);
@@ -165,17 +151,9 @@ export class SequencerCore implements Core {
     else effects.push({ kind: "send", to: this.#config.sequencer, message: { kind: "order", op, change } });
   }
 
-  /** The planted bug: sends writes again that have no position yet, as far as this node knows. */
-  #resendWrites(effects: Effect[]): void {
-    for (const [op, open] of this.#open.entries()) {
-      if (open.kind !== "writing" || open.result !== null) continue;
-      effects.push({ kind: "send", to: this.#config.sequencer, message: { kind: "order", op, change: open.change } });
-    }
-  }
-
   /** On the sequencer: assigns the next position. Ignores duplicates. */
   #order(origin: NodeName, op: number, change: OrderedWrite, effects: Effect[]): void {
-    if (this.#log.has(origin, op) && !this.#hasBug("sequencer-retry-ordered-twice")) return;
+    if (this.#log.has(origin, op)) return;
     const entry: OrderedEntry = { origin, op, change };
     const from = this.#log.applied;
     this.#apply(entry, effects);
@@ -213,8 +191,7 @@ export class SequencerCore implements Core {
     const write = this.#open.get(op);
     if (write?.kind !== "writing") return;
     write.storedBy.add(by);
-    const needed = this.#hasBug("sequencer-ack-before-quorum") ? 1 : this.#config.writeQuorum;
-    if (write.result === null || write.storedBy.size < needed) return;
+    if (write.result === null || write.storedBy.size < this.#config.writeQuorum) return;
     this.#open.delete(op);
     const { invariants, self, peers } = this.#members;
     invariants?.assert(
@@ -265,7 +242,7 @@ export class SequencerCore implements Core {
       case "so-far": {
         const waiting = this.#open.get(message.op);
         if (from !== this.#config.sequencer || waiting?.kind !== "reading") break;
-        waiting.awaited = this.#hasBug("sequencer-read-without-waiting") ? 0 : message.position;
+        waiting.awaited = this.#members.bug === "sequencer-read-without-waiting" ? 0 : message.position;
         this.#answerReads(effects);
         break;
       }
@@ -283,7 +260,7 @@ export class SequencerCore implements Core {
   /** Drops entries that start after a gap, and requests the missing ones. */
   #follow(from: number, entries: readonly OrderedEntry[], effects: Effect[]): void {
     const { applied } = this.#log;
-    if (from > applied && !this.#hasBug("sequencer-skips-gap")) {
+    if (from > applied) {
       this.#requestMissing(effects);
       return;
     }

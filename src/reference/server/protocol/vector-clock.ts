@@ -102,15 +102,6 @@ function merge(a: State, b: State): State {
   return [...kept, ...added].sort((x, y) => y.counter - x.counter || (x.node < y.node ? 1 : -1));
 }
 
-/** The planted bug `gossip-sibling-dropped`: a merge keeps only the first sibling. */
-export const lossyVectorClock: Versioning<State> = {
-  ...vectorClock,
-  merge(a, b) {
-    const merged = vectorClock.merge(a, b);
-    return merged.length > 1 ? merged.slice(0, 1) : merged;
-  },
-};
-
 function contextOf(state: State): Vector {
   const context = new Map<NodeName, number>();
   const saw = (node: NodeName, counter: number): void =>

@@ -75,10 +75,13 @@ export class VersionStore {
     return ++this.#last;
   }
 
-  /** Stores a version if it is greater than the current one (P5 never-older), and returns whether it was. */
-  store(entry: VersionedValue, whatever = false): boolean {
+  /**
+   * Stores a version if it is greater than the current one (P5 never-older), and returns whether it was. Only a planted
+   * bug sets `ignoresVersions`.
+   */
+  store(entry: VersionedValue, ignoresVersions = false): boolean {
     this.#last = Math.max(this.#last, entry.version);
-    if (!whatever && entry.version <= this.versionOf(entry.key)) return false;
+    if (!ignoresVersions && entry.version <= this.versionOf(entry.key)) return false;
     this.#state.set(entry.key, entry);
     return true;
   }

@@ -65,10 +65,7 @@ export class AntiEntropy<State extends Json> {
         const { prefix, hashes } = message;
         if (prefix.length >= MERKLE_DEPTH) return;
         const parts = differingPrefixes(prefix, hashes, tree.hashesBelow(prefix));
-        const last = this.#context.hasBug("quorum-merkle-skips-last-child")
-          ? parts.filter((part) => !part.endsWith("f"))
-          : parts;
-        for (const part of last) this.#descend(from, tree, part, effects);
+        for (const part of parts) this.#descend(from, tree, part, effects);
         break;
       }
       case "leaf":

@@ -1,7 +1,6 @@
 /** What the parts of a leaderless replica share. */
 
 import type { Json, NodeName, QuorumConfig } from "../protocol/wire.js";
-import type { BugName } from "../protocol/planted-bugs.js";
 import type { ReplicationDelay } from "../protocol/delay.js";
 import type { Incarnation } from "../protocol/incarnation.js";
 import type { Effect, Members } from "../protocol/protocol.js";
@@ -18,7 +17,6 @@ export interface ReplicaContext<State extends Json> {
   readonly incarnation: Incarnation;
   readonly store: KeyStore<State>;
   readonly placement: Placement;
-  readonly hasBug: (name: BugName) => boolean;
 }
 
 export function sendMessage<State extends Json>(to: NodeName, message: QuorumMessage<State>, effects: Effect[]): void {

@@ -107,13 +107,13 @@ export class Coordinator<State extends Json> {
 
   #forward(request: CoordinatedRequest, requester: Requester, to: NodeName, now: Now, effects: Effect[]): void {
     const op = this.#context.incarnation.nextOp();
-    this.#pending.add(op, { kind: "forward", requester, request, to }, now.nowMs, effects);
+    this.#pending.add(op, { kind: "forward", requester, to }, now.nowMs, effects);
     this.#standInDeadlines.add(op, op, now.nowMs, effects);
     sendMessage(to, { kind: "forward", op, request }, effects);
   }
 
   #write(op: number, write: Assignment, requester: Requester, now: Now, effects: Effect[]): void {
-    const { config, members, placement, delay, hasBug } = this.#context;
+    const { config, members, placement, delay } = this.#context;
     const { key } = write;
     const groups = placement.writersOf(key, write.n);
     const replicas = uniteGroups(groups);
@@ -131,11 +131,7 @@ export class Coordinator<State extends Json> {
       key,
       state,
       replicas,
-      quorums: groups.flatMap((group) =>
-        hasBug("quorum-ack-before-quorum")
-          ? [{ nodes: group, needed: 1 }]
-          : this.#quorumsOf(group, write.w, config.writeQuorum),
-      ),
+      quorums: groups.flatMap((group) => this.#quorumsOf(group, write.w, config.writeQuorum)),
       version: placement.view.at,
       storedFor: new Set([standIn ?? members.self]),
       standIns: new Map(standIn === null ? [] : [[members.self, standIn]]),
@@ -162,9 +158,8 @@ export class Coordinator<State extends Json> {
   }
 
   #next({ key, ...write }: Assignment, now: Now, effects: Effect[]): State {
-    const { config, members, store, versioning, hasBug } = this.#context;
-    const counts = config.versioning === "vector-clock" && !hasBug("quorum-dot-reused");
-    const node = counts ? store.currentWriterName(effects) : members.self;
+    const { config, members, store, versioning } = this.#context;
+    const node = config.versioning === "vector-clock" ? store.currentWriterName(effects) : members.self;
     const stamp = { node, clockMs: now.clockMs, sequence: ++this.#sequence };
     const state = versioning.write(store.getWithHints(key), write, stamp);
     this.#sequence = Math.max(this.#sequence, versioning.sequence(state, node));
@@ -179,8 +174,7 @@ export class Coordinator<State extends Json> {
   }
 
   #stored(op: number, write: PendingWrite<State>, effects: Effect[]): void {
-    const missing = this.#context.hasBug("quorum-write-quorum-off-by-one") ? 1 : 0;
-    if (!isReached(write.quorums, write.storedFor, missing)) return;
+    if (!isReached(write.quorums, write.storedFor)) return;
     this.#assertQuorums(write, write.storedFor);
     if (!write.answered) sendReply(write.requester, OK_REPLY, effects);
     write.answered = true;
@@ -194,7 +188,7 @@ export class Coordinator<State extends Json> {
     now: Now,
     effects: Effect[],
   ): void {
-    const { config, members, placement, store, hasBug } = this.#context;
+    const { config, members, placement, store } = this.#context;
     const { key } = request;
     const replicas = placement.readersOf(key, request.n);
     const isReplica = replicas.includes(members.self);
@@ -205,10 +199,7 @@ export class Coordinator<State extends Json> {
       key,
       next,
       replicas,
-      quorums:
-        next !== null && hasBug("quorum-cas-stale-read")
-          ? [{ nodes: replicas, needed: 1 }]
-          : this.#quorumsOf(replicas, request.r, config.readQuorum),
+      quorums: this.#quorumsOf(replicas, request.r, config.readQuorum),
       version: placement.view.at,
       states: new Map(isReplica ? [[members.self, own]] : []),
       answeredFor: new Set(isReplica ? [members.self] : []),
@@ -289,7 +280,7 @@ export class Coordinator<State extends Json> {
     now: Now,
     effects: Effect[],
   ): void {
-    const { store, hasBug } = this.#context;
+    const { store, members } = this.#context;
     const open = this.#pending.get(message.op);
     if (open === undefined) return;
     if (message.kind === "stored" && open.kind === "write") {
@@ -302,7 +293,7 @@ export class Coordinator<State extends Json> {
       if (replica === undefined || open.states.has(from)) return;
       open.states.set(from, message.state);
       open.answeredFor.add(replica);
-      if (!hasBug("quorum-read-ignores-replies")) open.merged = store.join(open.merged, message.state);
+      if (members.bug !== "quorum-read-ignores-replies") open.merged = store.join(open.merged, message.state);
       this.#progress(message.op, open, now, effects);
     } else if (message.kind === "forwarded" && open.kind === "forward") {
       this.#pending.delete(message.op);
@@ -350,17 +341,10 @@ export class Coordinator<State extends Json> {
   }
 
   #replaceSlow(op: number, now: Now, effects: Effect[]): void {
-    const { members, placement, hasBug } = this.#context;
+    const { members, placement } = this.#context;
     const open = this.#pending.get(op);
     if (open === undefined) return;
-    if (open.kind === "forward") {
-      placement.suspect(open.to);
-      const { request } = open;
-      const other = placement.replicasOf(request.key, request.n).find((node) => !placement.isSuspected(node));
-      if (other !== undefined && hasBug("quorum-write-forwarded-twice"))
-        sendMessage(other, { kind: "forward", op, request }, effects);
-      return;
-    }
+    if (open.kind === "forward") return placement.suspect(open.to);
     for (const node of open.replicas) {
       const hasAnswered = open.kind === "write" ? open.storedFor.has(node) : open.states.has(node);
       if (hasAnswered || node === members.self) continue;

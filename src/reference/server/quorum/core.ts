@@ -13,7 +13,6 @@
  */
 
 import type { Json, NodeName, QuorumConfig } from "../protocol/wire.js";
-import { bugChecker } from "../protocol/planted-bugs.js";
 import { ReplicationDelay } from "../protocol/delay.js";
 import { isBootEntry, Incarnation } from "../protocol/incarnation.js";
 import type { Core, Effect, Input, Members, Now } from "../protocol/protocol.js";
@@ -50,7 +49,6 @@ export class QuorumCore<State extends Json> implements Core {
       incarnation,
       store: new KeyStore(() => incarnation.writerName(members.self), versioning),
       placement: new Placement(config, members),
-      hasBug: bugChecker(members),
     };
     this.#context = context;
     this.#coordinator = new Coordinator(context);
@@ -201,8 +199,7 @@ export class QuorumCore<State extends Json> implements Core {
         this.#coordinator.request(message.request, { kind: "node", node: from, op: message.op }, now, effects);
         break;
       case "handoff":
-        if (this.#context.hasBug("quorum-hint-overwrites")) store.replace(message.key, message.state, effects);
-        else store.merge(message.key, message.state, effects);
+        store.merge(message.key, message.state, effects);
         sendMessage(from, { kind: "stored", op: message.op }, effects);
         break;
       case "tree":
@@ -233,13 +230,12 @@ export class QuorumCore<State extends Json> implements Core {
   }
 
   #store(from: NodeName, message: QuorumMessage<State> & { readonly kind: "store" }, effects: Effect[]): void {
-    const { store, hasBug } = this.#context;
+    const { store, members } = this.#context;
     const { op, key, state, for: to } = message;
-    const answer = (): void => void (op === null || sendMessage(from, { kind: "stored", op }, effects));
-    if (hasBug("quorum-ack-before-fsync")) answer();
+    const isRepair = op === null;
     if (to !== undefined) store.storeHint(to, key, state, effects);
-    else if (op === null && hasBug("quorum-read-repair-overwrites")) store.replace(key, state, effects);
+    else if (isRepair && members.bug === "quorum-read-repair-overwrites") store.replace(key, state, effects);
     else store.merge(key, state, effects);
-    if (!hasBug("quorum-ack-before-fsync")) answer();
+    if (!isRepair) sendMessage(from, { kind: "stored", op }, effects);
   }
 }

@@ -36,20 +36,17 @@ export class HintedHandoff<State extends Json> {
   }
 
   round(effects: Effect[]): void {
-    const { store, placement, delay, hasBug } = this.#context;
+    const { store, placement, delay } = this.#context;
     this.#dropObsolete();
-    const offered: number[] = [];
     for (const [to, hints] of store.hints) {
       let left = placement.isSuspected(to) ? 1 : HINTS_PER_ROUND_MAX;
       for (const [key, state] of hints) {
         if (left-- === 0) break;
         const { op } = this.#deliveryOf(to, key, state);
-        offered.push(op);
         const message: QuorumMessage<State> = { kind: "handoff", op, key, state };
         effects.push(delay.send(to, message));
       }
     }
-    if (hasBug("quorum-hint-deleted-before-ack")) for (const op of offered) this.acknowledge(op, effects);
     this.start(effects);
   }
 

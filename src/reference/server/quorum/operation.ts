@@ -19,9 +19,9 @@ export interface Quorum {
 const countAnswers = ({ nodes }: Quorum, answered: ReadonlySet<NodeName>): number =>
   nodes.filter((node) => answered.has(node)).length;
 
-/** Whether enough replicas of each quorum have answered. `missing`: how many may be missing nevertheless. */
-export const isReached = (quorums: readonly Quorum[], answered: ReadonlySet<NodeName>, missing = 0): boolean =>
-  quorums.every((quorum) => countAnswers(quorum, answered) >= quorum.needed - missing);
+/** Whether enough replicas of each quorum have answered. */
+export const isReached = (quorums: readonly Quorum[], answered: ReadonlySet<NodeName>): boolean =>
+  quorums.every((quorum) => countAnswers(quorum, answered) >= quorum.needed);
 
 /** `2 of 3`, for the quorum that misses most. */
 function describeProgress(quorums: readonly Quorum[], answered: ReadonlySet<NodeName>): string {
@@ -69,7 +69,6 @@ export interface PendingRead<State> {
 interface PendingForward {
   readonly kind: "forward";
   readonly requester: Requester;
-  readonly request: CoordinatedRequest;
   readonly to: NodeName;
 }
 

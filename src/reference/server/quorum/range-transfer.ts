@@ -120,10 +120,9 @@ export class RangeTransfer<State extends Json> {
 
   #startTransfer(transfer: Omit<KeyTransfer<State>, "op">, effects: Effect[]): void {
     const opened = { ...transfer, op: this.#context.incarnation.nextOp() };
-    if (opened.to.size > 0) this.#send(opened, opened.sentMs, effects);
-    if (opened.to.size === 0 || this.#context.hasBug("quorum-transfer-dropped-before-ack"))
-      this.#complete(opened, effects);
-    else this.#open.set(opened.op, opened);
+    if (opened.to.size === 0) return this.#complete(opened, effects);
+    this.#send(opened, opened.sentMs, effects);
+    this.#open.set(opened.op, opened);
   }
 
   #send(transfer: KeyTransfer<State>, nowMs: number, effects: Effect[]): void {

@@ -57,7 +57,7 @@ export class TombstoneGc<State extends Json> {
   }
 
   round(now: Now, effects: Effect[]): void {
-    const { members, config, hasBug } = this.#context;
+    const { members, config } = this.#context;
     this.#updateTombstones(now);
     const keepMs = this.#keepMs;
     for (const [key, deliveredMs] of this.#delivered) {
@@ -65,7 +65,7 @@ export class TombstoneGc<State extends Json> {
       else if (deliveredMs + 2 * keepMs <= now.nowMs) this.#delivered.delete(key);
     }
     const alone = members.peers.length === 0 || config.tombstoneConfirm === false;
-    if (alone || hasBug("quorum-tombstone-collected-early")) this.#collect(this.#due(now), effects);
+    if (alone) this.#collect(this.#due(now), effects);
     else this.#askPeers(now, effects);
     this.#next(effects);
   }
@@ -158,8 +158,7 @@ export class TombstoneGc<State extends Json> {
 
   /** Minimum age of a tombstone. */
   get #keepMs(): number {
-    const { config, hasBug } = this.#context;
-    return hasBug("quorum-tombstone-collected-early") ? 0 : (config.tombstoneGcMs ?? Number.POSITIVE_INFINITY);
+    return this.#context.config.tombstoneGcMs ?? Number.POSITIVE_INFINITY;
   }
 
   /** Drops tombstones that have not changed since the request. */

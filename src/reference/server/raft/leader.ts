@@ -5,8 +5,7 @@
  * by the next leader, so its result is unknown (`partial`). All other pending requests had no effect.
  */
 
-import type { NodeName, RaftConfig, Reply, Session } from "../protocol/wire.js";
-import type { RaftBugChecker } from "../protocol/planted-bugs.js";
+import type { NodeName, RaftConfig, Reply } from "../protocol/wire.js";
 import { Deadlines } from "../protocol/deadlines.js";
 import type { ReplicationDelay } from "../protocol/delay.js";
 import type { Effect, Members, Now } from "../protocol/protocol.js";
@@ -34,7 +33,6 @@ export interface RaftLeaderOptions {
   readonly members: Members;
   readonly state: RaftState;
   readonly delay: ReplicationDelay;
-  readonly hasBug: RaftBugChecker;
   /** Number of followers that must store an entry before it is committed, if more than a majority; null: a majority. */
   readonly writeQuorum: number | null;
 }
@@ -68,15 +66,14 @@ export class RaftLeader {
 
   constructor(options: RaftLeaderOptions, context: StepContext) {
     this.#options = options;
-    const { config, members, state, hasBug } = options;
+    const { config, members, state } = options;
     this.#state = state;
     const start = { next: state.entries.lastIndex + 1, nowMs: context.nowMs };
     this.#followers = new Followers(members.self, members.peers, start);
-    const isUnbounded = config.leaseClockBound === null || hasBug("lease-unbounded");
-    this.#lease = new Lease(config.electionTimeoutMs[0], isUnbounded ? null : config.leaseClockBound);
+    this.#lease = new Lease(config.electionTimeoutMs[0], config.leaseClockBound);
     this.#pending = new Deadlines(DEADLINE_TIMER, config.quorumTimeoutMs);
     // R4 own-term-first: a leader knows what is committed once an entry of its own term is (Ongaro 2014, 6.4).
-    if (!hasBug("commits-earlier-term")) state.append({ op: "noop" }, context.effects);
+    state.append({ op: "noop" }, context.effects);
     this.sendHeartbeats(context);
   }
 
@@ -101,7 +98,7 @@ export class RaftLeader {
 
   write(id: number, command: RaftWrite, context: StepContext): void {
     const { session } = command;
-    const previousReply = session === undefined ? null : this.#findReply(session);
+    const previousReply = session === undefined ? null : this.#state.stateMachine.findReply(session);
     if (previousReply === null) this.propose(id, command, context);
     else context.effects.push({ kind: "reply", id, reply: previousReply });
   }
@@ -115,19 +112,15 @@ export class RaftLeader {
     return index;
   }
 
-  #findReply(session: Session): Reply | null {
-    return this.#options.hasBug("retry-applied-twice") ? null : this.#state.stateMachine.findReply(session);
-  }
-
   /**
    * ReadIndex: a read must see at least everything that is committed now. It is answered when a majority has
    * acknowledged a heartbeat round that started after the read arrived, which proves that no other leader existed
    * (Ongaro 2014, 6.4).
    */
   read(id: number, read: RaftRead, context: StepContext): void {
-    const { config, hasBug } = this.#options;
-    const isLeased = config.read === "lease" && this.#lease.holds(context) && this.#canRead();
-    if (isLeased || hasBug("no-read-index")) {
+    const { config, members } = this.#options;
+    const isLeased = config.read === "lease" && this.#lease.holds(context) && this.#knowsCommit();
+    if (isLeased || members.bug === "raft-no-read-index") {
       context.effects.push({ kind: "reply", id, reply: read.reply() });
       return;
     }
@@ -146,20 +139,11 @@ export class RaftLeader {
       answer({ ok: false, error: "bad-request", message: `${change.node} is the only voter and cannot be removed` });
     } else if (this.#change !== null) {
       answer({ ok: false, error: "conflict", message: "another change of the voters is in progress" });
-    } else if (this.#options.hasBug("config-not-logged")) answer(this.#broadcastVoters(change, context));
-    else {
+    } else {
       const from = this.#state.entries.lastIndex;
       this.#change = this.#addPending({ kind: "change", id, change, from }, context);
       this.#advance(context);
     }
-  }
-
-  /** The planted bug: broadcasts the new voters instead of logging them. */
-  #broadcastVoters(change: VoterChange, { effects }: StepContext): Reply {
-    const voters = changed(this.#state.entries.voters, change);
-    this.#state.entries.overrideVoters(voters);
-    for (const to of this.#followers.names) effects.push({ kind: "send", to, message: { kind: "voters", voters } });
-    return { ok: true, value: voters };
   }
 
   receiveReply(from: NodeName, message: RaftMessage & { readonly kind: "appended" }, context: StepContext): void {
@@ -243,12 +227,12 @@ export class RaftLeader {
 
   /** Advances the commit index, confirms heartbeat rounds, and replies to everything that is ready. */
   #advance(context: StepContext): void {
-    const { hasBug } = this.#options;
-    const index = hasBug("ack-before-quorum") ? this.#state.entries.lastIndex : this.#storedIndex();
+    const { bug } = this.#options.members;
+    const index = bug === "raft-ack-before-quorum" ? this.#state.entries.lastIndex : this.#storedIndex();
     // R3 own-term-only: an older entry stored on a majority may still be replaced (Ongaro and Ousterhout 2014, figure
     // 8).
     const isOwn = this.#state.entries.termOf(index) === this.#state.term;
-    if (index > this.#state.commit && (isOwn || hasBug("commits-earlier-term"))) this.#commit(index, context);
+    if (index > this.#state.commit && isOwn) this.#commit(index, context);
     this.#confirm(context);
     this.#tryChange(context);
   }
@@ -283,7 +267,7 @@ export class RaftLeader {
       this.#confirmed = round;
       this.#lease.confirmed(round);
     }
-    if (!this.#canRead()) return;
+    if (!this.#knowsCommit()) return;
     let waits = false;
     for (const key of this.#reads) {
       const pending = this.#pending.get(key);
@@ -301,11 +285,6 @@ export class RaftLeader {
       } else waits ||= pending.round > this.#confirmed;
     }
     if (waits && this.#confirmed === this.#round) this.sendHeartbeats(context);
-  }
-
-  /** Whether this leader's state is recent enough to answer reads. */
-  #canRead(): boolean {
-    return this.#knowsCommit() || this.#options.hasBug("read-before-own-term");
   }
 
   /** Whether the commit index covers everything that earlier leaders committed. */
@@ -326,8 +305,7 @@ export class RaftLeader {
       return;
     }
     const { entries, commit } = this.#state;
-    const isFree =
-      entries.votersIndex <= commit && (this.#knowsCommit() || this.#options.hasBug("config-before-own-term"));
+    const isFree = entries.votersIndex <= commit && this.#knowsCommit();
     const { id, change, from } = pending;
     const joining = change.kind === "add" ? this.#followers.get(change.node) : undefined;
     if (!isFree || (joining !== undefined && joining.match < from)) return;

@@ -60,9 +60,7 @@ export type RaftMessage =
    * Rejects an append or a snapshot of an earlier term. This does not acknowledge the round, because the sender may
    * have become the leader of a later term since (P4).
    */
-  | { readonly kind: "late"; readonly term: number }
-  /** Only sent with the planted bug `raft-config-not-logged`: the new voters. */
-  | { readonly kind: "voters"; readonly voters: readonly NodeName[] };
+  | { readonly kind: "late"; readonly term: number };
 
 export type RaftAppend = {
   readonly kind: "append";
@@ -78,9 +76,8 @@ export type RaftAppend = {
 
 export function isRaftMessage(json: Json): json is RaftMessage {
   if (!isObject(json)) return false;
-  const { kind, term, index, round, prevIndex, prevTerm, entries, commit, snapshot, voters } = json as Fields;
+  const { kind, term, index, round, prevIndex, prevTerm, entries, commit, snapshot } = json as Fields;
   const { lastIndex, lastTerm, pre, requestTerm, granted, ok } = json as Fields;
-  if (kind === "voters") return isNodeNames(voters);
   if (!isCount(term)) return false;
   if (kind === "late") return true;
   if (kind === "vote") return isCount(lastIndex) && isCount(lastTerm) && typeof pre === "boolean";

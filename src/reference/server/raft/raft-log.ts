@@ -90,11 +90,6 @@ export class RaftLog {
     }
   }
 
-  /** Replaces the current voters without a log entry (planted bug). */
-  overrideVoters(voters: readonly NodeName[]): void {
-    this.#voters = [{ index: this.votersIndex, voters }];
-  }
-
   /** Removes all entries up to and including this index. */
   compact(index: number): void {
     const term = this.termOf(index);

@@ -4,20 +4,16 @@
  */
 
 import type { Json, NodeName, Reply } from "../protocol/wire.js";
-import type { RaftBugChecker } from "../protocol/planted-bugs.js";
 import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
-import type { Invariants } from "../protocol/invariants.js";
-import type { Effect } from "../protocol/protocol.js";
+import type { Effect, Members } from "../protocol/protocol.js";
 import { RaftLog } from "./raft-log.js";
 import { StateMachine } from "./state-machine.js";
 import { type RaftEntry, isRaftEntry, isRaftSnapshot, type RaftSnapshot } from "./message.js";
 
-export interface RaftStateOptions {
+export interface RaftStateOptions extends Pick<Members, "bug" | "invariants"> {
   readonly voters: readonly NodeName[];
   /** Number of committed entries between two snapshots. */
   readonly snapshotEvery: number;
-  readonly hasBug: RaftBugChecker;
-  readonly invariants?: Invariants;
 }
 
 /** Fraction of `snapshotEvery` that stays in the log after a snapshot, for followers that lag a little. */
@@ -84,8 +80,7 @@ export class RaftState {
     invariants?.assert(term > this.#term || this.#vote === null, "a node votes once in a term (R1)");
     this.#term = term;
     this.#vote = vote;
-    const record = this.#promised();
-    if (record !== null) effects.push({ kind: "persist", entry: record });
+    effects.push({ kind: "persist", entry: { term, vote } });
   }
 
   /** Appends an entry as the leader. */
@@ -101,7 +96,7 @@ export class RaftState {
       // Committed entries are the same on all nodes.
       if (entry.index <= this.#commit || this.entries.termOf(entry.index) === entry.term) continue;
       const conflicts = entry.index <= this.entries.lastIndex;
-      if (conflicts && this.#options.hasBug("conflict-not-truncated")) continue;
+      if (conflicts && this.#options.bug === "raft-conflict-not-truncated") continue;
       this.#put(entry, effects);
     }
   }
@@ -119,27 +114,19 @@ export class RaftState {
   /** Applies all entries up to this index, and takes a snapshot when one is due. */
   commitTo(index: number, effects: Effect[], applied: Applied): void {
     const before = this.#commit;
-    let previousState: Json = null;
     while (this.#commit < index) {
       const entry = this.entries.entry(this.#commit + 1)!;
-      if (this.#options.hasBug("snapshot-loses-last")) previousState = this.stateMachine.encode();
       this.#commit = entry.index;
       applied(entry, this.#apply(entry));
     }
     if (this.#commit > before && this.#commit - this.#snapshot.index >= this.#options.snapshotEvery) {
-      this.#takeSnapshot(previousState ?? this.#encoded(), effects);
+      this.#takeSnapshot(effects);
     }
-  }
-
-  #encoded(): Json {
-    return this.#options.hasBug("snapshot-drops-sessions")
-      ? this.stateMachine.encode({ sessions: false })
-      : this.stateMachine.encode();
   }
 
   #apply({ command }: RaftEntry): Reply {
     const session = "session" in command ? command.session : undefined;
-    if (session === undefined || this.#options.hasBug("retry-applied-twice")) return this.stateMachine.apply(command);
+    if (session === undefined) return this.stateMachine.apply(command);
     const previousReply = this.stateMachine.findReply(session);
     if (previousReply !== null) return previousReply;
     const reply = this.stateMachine.apply(command);
@@ -147,9 +134,10 @@ export class RaftState {
     return reply;
   }
 
-  #takeSnapshot(state: Json, effects: Effect[]): void {
+  #takeSnapshot(effects: Effect[]): void {
     const index = this.#commit;
     const term = this.entries.termOf(index)!;
+    const state = this.stateMachine.encode();
     this.#snapshot = { index, term, voters: this.entries.votersUpTo(index), state };
     this.entries.forgetVotersBefore(index);
     this.entries.compact(index - Math.floor(KEPT_FRACTION * this.#options.snapshotEvery));
@@ -182,9 +170,9 @@ export class RaftState {
   /** Replaces the log on disk by the snapshot and the entries in memory. */
   #compact(effects: Effect[]): void {
     const { baseIndex, baseTerm } = this.entries;
-    const promised = this.#options.hasBug("compaction-loses-vote") ? null : this.#promised();
+    const promised: Json = { term: this.#term, vote: this.#vote };
     const head: Json = { snapshot: this.#snapshot, base: [baseIndex, baseTerm] };
-    const entries: Json[] = [...(promised === null ? [] : [promised]), head, ...this.entries.from(baseIndex + 1)];
+    const entries: Json[] = [promised, head, ...this.entries.from(baseIndex + 1)];
     this.#options.invariants?.assert(this.#isRecoveredFrom(entries), "a compacted log restores the whole state");
     effects.push({ kind: "compact", entries });
   }
@@ -195,10 +183,5 @@ export class RaftState {
     const summarize = ({ term, vote, commit, entries, stateMachine }: RaftState): string =>
       JSON.stringify([term, vote, commit, entries.lastIndex, entries.lastTerm, entries.voters, stateMachine.encode()]);
     return summarize(recovered) === summarize(this);
-  }
-
-  #promised(): Json {
-    if (this.#options.hasBug("term-not-durable")) return null;
-    return { term: this.#term, vote: this.#options.hasBug("vote-not-durable") ? null : this.#vote };
   }
 }

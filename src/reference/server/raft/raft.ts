@@ -9,7 +9,6 @@
 
 import { isReadOnlyTxn } from "../../../../checker/base/micro-op.js";
 import type { Json, NodeName, RaftConfig, Reply, Request } from "../protocol/wire.js";
-import { type RaftBugChecker, raftBugChecker } from "../protocol/planted-bugs.js";
 import { ReplicationDelay } from "../protocol/delay.js";
 import { draw } from "../../../../checker/base/random.js";
 import type { Core, Effect, Input, Members } from "../protocol/protocol.js";
@@ -37,7 +36,6 @@ export class RaftCore implements Core {
   readonly #config: RaftConfig;
   readonly #members: Members;
   readonly #options: LeaderModeOptions | null;
-  readonly #hasBug: RaftBugChecker;
   readonly #delay: ReplicationDelay;
   readonly #state: RaftState;
   #role: Role = "follower";
@@ -60,11 +58,10 @@ export class RaftCore implements Core {
     this.#members = members;
     this.#options = options;
     this.#mayCampaign = options?.manual !== true;
-    this.#hasBug = raftBugChecker(members, options === null ? "raft" : "leader");
     this.#delay = new ReplicationDelay(config.replicationDelayMs, members);
     const voters = config.voters ?? [members.self, ...members.peers].toSorted();
-    const { invariants } = members;
-    this.#state = new RaftState({ voters, snapshotEvery: config.snapshotEvery, hasBug: this.#hasBug, invariants });
+    const { bug, invariants } = members;
+    this.#state = new RaftState({ voters, snapshotEvery: config.snapshotEvery, bug, invariants });
   }
 
   get name(): NodeName {
@@ -108,7 +105,7 @@ export class RaftCore implements Core {
     this.#stepDownIfRemoved(context);
     const { invariants } = this.#members;
     if (invariants !== undefined) assertSafety(this, invariants.listPeers(RaftCore), invariants);
-    return this.#hasBug("ack-before-fsync") ? sendBeforePersist(effects) : effects;
+    return effects;
   }
 
   #start(entries: readonly Json[], context: StepContext): void {
@@ -164,8 +161,7 @@ export class RaftCore implements Core {
     context.effects.push({ kind: "reply", id, reply: { ok: false, error: "bad-request", message } });
   }
 
-  #message(from: NodeName, received: RaftMessage, context: StepContext): void {
-    const message = this.#hasBug("no-fencing") ? inTerm(this.#state.term, received) : received;
+  #message(from: NodeName, message: RaftMessage, context: StepContext): void {
     switch (message.kind) {
       case "vote":
         this.#onRequestVote(from, message, context);
@@ -188,9 +184,6 @@ export class RaftCore implements Core {
         break;
       case "late":
         if (message.term > this.#state.term) this.#adoptTerm(message.term, context);
-        break;
-      case "voters":
-        this.#state.entries.overrideVoters(message.voters);
         break;
     }
   }
@@ -283,7 +276,7 @@ export class RaftCore implements Core {
     if (!this.#isUpToDate(question)) this.#mayCampaign = true;
     if (!pre && term > this.#state.term) this.#adoptTerm(term, context);
     const isFree = pre ? term > this.#state.term : this.#mayVote(from, term);
-    const granted = isFree && (this.#isUpToDate(question) || this.#hasBug("no-election-restriction"));
+    const granted = isFree && (this.#isUpToDate(question) || this.#members.bug === "raft-no-election-restriction");
     if (granted && !pre) {
       if (this.#state.vote === null) this.#state.setTermAndVote(term, from, context.effects);
       this.#restartElectionTimer(context);
@@ -350,7 +343,6 @@ export class RaftCore implements Core {
         members: this.#members,
         state: this.#state,
         delay: this.#delay,
-        hasBug: this.#hasBug,
         writeQuorum: this.#options?.writeQuorum ?? null,
       },
       context,
@@ -389,8 +381,7 @@ export class RaftCore implements Core {
       return false;
     }
     if (term > this.#state.term) this.#state.setTermAndVote(term, null, context.effects);
-    // Two leaders in one term are only possible with a planted bug.
-    if (term === this.#state.term && this.#leader !== from) this.#becomeFollower(from, context);
+    if (this.#leader !== from) this.#becomeFollower(from, context);
     this.#lastHeardMs = context.nowMs;
     if (this.#options?.manual === true) this.#mayCampaign = false;
     this.#restartElectionTimer(context);
@@ -401,10 +392,7 @@ export class RaftCore implements Core {
     const { prevIndex, prevTerm, entries, commit } = message;
     const log = this.#state.entries;
     // The leader has everything that is committed here.
-    const isSame =
-      prevIndex <= this.#state.commit ||
-      log.termOf(prevIndex) === prevTerm ||
-      (this.#hasBug("no-log-matching") && prevIndex <= log.lastIndex);
+    const isSame = prevIndex <= this.#state.commit || log.termOf(prevIndex) === prevTerm;
     if (!isSame) {
       const nextIndex = prevIndex > log.lastIndex ? log.lastIndex + 1 : log.firstOfTerm(prevIndex);
       this.#replyToAppend(from, message, false, nextIndex, context);
@@ -474,20 +462,4 @@ export class RaftCore implements Core {
       ...log,
     };
   }
-}
-
-/** The planted bug: a message of another term is treated like one of the current term. */
-function inTerm(term: number, message: RaftMessage): RaftMessage {
-  return message.kind === "vote" || message.kind === "voted" || message.kind === "voters"
-    ? message
-    : { ...message, term };
-}
-
-function isKept({ kind }: Effect): boolean {
-  return kind === "persist" || kind === "compact";
-}
-
-/** The planted bug: messages and replies leave before the entries that they depend on are durable. */
-function sendBeforePersist(effects: readonly Effect[]): readonly Effect[] {
-  return [...effects.filter((effect) => !isKept(effect)), ...effects.filter(isKept)];
 }

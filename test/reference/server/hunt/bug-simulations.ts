@@ -2,13 +2,11 @@
  * Simulations that detect planted bugs which need particular timeouts, faults or operations.
  */
 
-import type { BugName } from "../../../../src/reference/server/protocol/planted-bugs.js";
-import type { LEADER_BUGS } from "../../../../src/reference/server/protocol/leader-bugs.js";
-import type { RAFT_BUGS } from "../../../../src/reference/server/protocol/raft-bugs.js";
 import type { Simulation } from "../../../../src/reference/server/protocol/simulate.js";
 import type { LeaderConfig, QuorumConfig, RaftConfig } from "../../../../src/reference/server/protocol/wire.js";
 import type { SimulatedFaultKind } from "./random-faults.js";
 import type { ClusterSimulationConfig } from "./simulate-cluster.js";
+import type { AnyBugName } from "./variants.js";
 
 /** Raft with timeouts a few times shorter than on a real cluster. */
 export const raftConfig = (settings: Partial<RaftConfig> = {}): RaftConfig => ({
@@ -53,7 +51,7 @@ const DEFAULT_RAFT: ClusterSimulationConfig = { protocol: raftConfig(), duration
 /** Frequent elections without pre-vote. */
 const FREQUENT_ELECTIONS = { preVote: false, heartbeatMs: 15, snapshotEvery: 1000 } as const;
 
-const RAFT: { readonly [bug in (typeof RAFT_BUGS)[number]["name"]]: ClusterSimulationConfig } = {
+const RAFT: { readonly [bug in Extract<AnyBugName, `raft-${string}`>]: ClusterSimulationConfig } = {
   "raft-no-election-restriction": DEFAULT_RAFT,
   "raft-ack-before-quorum": DEFAULT_RAFT,
   "raft-no-read-index": DEFAULT_RAFT,
@@ -175,7 +173,7 @@ const RIVALS: ClusterSimulationConfig = {
 /** A fixed leader; no follower has to acknowledge. */
 const FIXED_LEADER: ClusterSimulationConfig = { protocol: leader({ writeQuorum: 0 }) };
 
-const LEADER: { readonly [bug in (typeof LEADER_BUGS)[number]["name"]]: ClusterSimulationConfig } = {
+const LEADER: { readonly [bug in Extract<AnyBugName, `leader-${string}`>]: ClusterSimulationConfig } = {
   // For a while, both leaders are reachable and receive requests.
   "leader-no-fencing": { ...ELECTIONS, faults: { kinds: ["isolate one"], everyMs: 600 } },
   "leader-no-read-index": ELECTIONS,
@@ -209,7 +207,7 @@ export const DELETES = {
   workload: { keys: 3, mix: { read: 0.4, write: 0.6, cas: 0 }, deleteRate: 0.4, opsPerKey: 20 },
 } as const;
 
-const QUORUM: { readonly [bug in BugName]?: ClusterSimulationConfig } = {
+const QUORUM: { readonly [bug in AnyBugName]?: ClusterSimulationConfig } = {
   "quorum-ack-before-fsync": {
     protocol: quorum({}),
     nodes: 5,
@@ -271,7 +269,7 @@ function replaceNodes(simulation: Simulation): void {
   }
 }
 
-const SIMULATIONS: { readonly [bug in BugName]?: ClusterSimulationConfig } = { ...RAFT, ...LEADER, ...QUORUM };
+const SIMULATIONS: { readonly [bug in AnyBugName]?: ClusterSimulationConfig } = { ...RAFT, ...LEADER, ...QUORUM };
 
 /** Returns undefined if the cluster from the bug's flags and the default faults are enough. */
-export const findBugSimulation = (bug: BugName): ClusterSimulationConfig | undefined => SIMULATIONS[bug];
+export const findBugSimulation = (bug: AnyBugName): ClusterSimulationConfig | undefined => SIMULATIONS[bug];

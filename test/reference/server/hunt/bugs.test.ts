@@ -4,13 +4,14 @@ import { describe, expect, test } from "vitest";
 import { pairEvents } from "../../../../checker/index.js";
 import { huntBug, createBugHunt, huntWithSeed, withoutBug } from "./hunt.js";
 import { isSoakRun } from "../../../rounds.js";
-import { PLANTED_BUGS } from "../../../../src/reference/server/protocol/planted-bugs.js";
+import { PATCHED_BUGS } from "./patched-bugs.js";
+import { ALL_BUGS, applyPatch } from "./variants.js";
 
 const SEEDS_MAX = 2000;
 /** Number of seeds for each cluster without its bug. */
 const CLEAN_SEEDS = isSoakRun ? 30 : 1;
 
-const HUNTS = PLANTED_BUGS.map((bug) => ({ name: bug.name, hunt: createBugHunt(bug) }));
+const HUNTS = ALL_BUGS.map((bug) => ({ name: bug.name, hunt: createBugHunt(bug) }));
 
 /** The first seeds that detect a bug, unless it is seed 1, to save half a minute of searching. Soak runs search. */
 const FIRST_SEEDS: { readonly [bug: string]: number } = {
@@ -63,6 +64,18 @@ const FIRST_SEEDS: { readonly [bug: string]: number } = {
   "sequencer-read-without-waiting": 6,
   "sequencer-retry-ordered-twice": 43,
 };
+
+test.each(PATCHED_BUGS)("the patch $name applies to the current protocols", ({ name, patch }) => {
+  expect(applyPatch(name, patch).size).toBeGreaterThan(0);
+});
+
+test("a patch whose text is missing or ambiguous is refused with its name, the file and the text", () => {
+  const apply = (from: string) => () => applyPatch("old", [{ file: "raft/raft.ts", from, to: "" }]);
+  expect(apply("no such code")).toThrow(
+    "The patch old no longer applies: src/reference/server/raft/raft.ts contains this text 0 times: no such code",
+  );
+  expect(apply("return")).toThrow(/contains this text \d\d+ times: return/);
+});
 
 describe.each(HUNTS)("$name", ({ name, hunt }) => {
   const firstSeed = FIRST_SEEDS[name] ?? 1;

@@ -14,11 +14,12 @@ import {
 } from "../../../../checker/index.js";
 import { addOptions, readTestFlags } from "../../../../src/cli/test-options.js";
 import { type GivenOptions, mergeOptions, TEST_OPTIONS } from "../../../../src/config/options.js";
-import type { PlantedBug, BugName } from "../../../../src/reference/server/protocol/planted-bugs.js";
+import type { PlantedBug } from "../../../../src/reference/server/protocol/planted-bugs.js";
 import { planReference } from "../../../config/plan-test.js";
 import { storeOf } from "../../simulate.js";
 import { findBugSimulation } from "./bug-simulations.js";
 import { type ClusterSimulationConfig, simulateCluster } from "./simulate-cluster.js";
+import type { AnyBugName } from "./variants.js";
 
 type HuntedProperty = PlantedBug["breaks"];
 
@@ -53,11 +54,13 @@ const KEYS: { readonly [property in HuntedProperty]: number } = {
  */
 const QUORUM_TIMEOUT_MS = "120";
 
+type HuntedBug = Pick<PlantedBug, "mode" | "flags" | "breaks"> & { readonly name: AnyBugName };
+
 export interface BugHunt {
   readonly simulation: ClusterSimulationConfig;
   readonly breaks: HuntedProperty;
   /** Absent: the same cluster without the bug. */
-  readonly bug?: BugName;
+  readonly bug?: AnyBugName;
 }
 
 export interface HuntedSeed {
@@ -67,7 +70,7 @@ export interface HuntedSeed {
 }
 
 /** The simulation that can detect the bug. */
-export function createBugHunt({ name, mode, flags = "", breaks }: PlantedBug & { readonly name: BugName }): BugHunt {
+export function createBugHunt({ name, mode, flags = "", breaks }: HuntedBug): BugHunt {
   const recipe = findBugSimulation(name);
   if (recipe !== undefined) {
     // With R + W > N, one read may see a write that reached no quorum, and the next may miss it. That is stale but regular.

@@ -8,7 +8,7 @@ import { type HistoryEvent, isOpEvent } from "../../../../checker/index.js";
 import type { TestSpec } from "../../../../src/core/test-spec.js";
 import { modeOf } from "../../../../src/reference/modes/modes.js";
 import type { SimulatedCluster } from "../../../../src/reference/simulated-cluster.js";
-import type { BugName } from "../../../../src/reference/server/protocol/planted-bugs.js";
+import type { Members } from "../../../../src/reference/server/protocol/protocol.js";
 import type { Simulation, SimulationOptions } from "../../../../src/reference/server/protocol/simulate.js";
 import type { ProtocolConfig } from "../../../../src/reference/server/protocol/wire.js";
 import type { HistoryWriter } from "../../../../src/run/history-writer.js";
@@ -18,6 +18,7 @@ import type { Workload } from "../../../../src/workload/workload.js";
 import { planReference } from "../../../config/plan-test.js";
 import { simulateEvents } from "../../simulate.js";
 import { type RandomFaultsConfig, RandomFaults } from "./random-faults.js";
+import { type AnyBugName, loadCreateCore } from "./variants.js";
 
 type RegisterOptions = Omit<NonNullable<Parameters<typeof workloads.register>[0]>, "mix"> & {
   readonly name?: "register" | "unique-register";
@@ -52,7 +53,7 @@ export interface ClusterSimulationConfig {
 
 export interface ClusterSimulationOptions extends ClusterSimulationConfig {
   readonly seed: number;
-  readonly bug?: BugName;
+  readonly bug?: AnyBugName;
 }
 
 export interface ClusterSimulationResult {
@@ -101,7 +102,9 @@ export async function simulateCluster(options: ClusterSimulationOptions): Promis
     new Disturbance(options, { test, simulation, history, count }).start();
     options.prepare?.(simulation);
   };
+  const createCore = await loadCreateCore(bug);
   const network = {
+    createCore: (members: Members) => createCore(protocol, members),
     latencyMs: [0.1, 10],
     diskMs: [0.1, 3],
     lossRate: rate * draw(seed, 0, "loss"),
@@ -110,7 +113,7 @@ export async function simulateCluster(options: ClusterSimulationOptions): Promis
   } as const;
   const events = await simulateEvents(
     { ...planned, test, workload },
-    { network, prepare, store: { nodes: test.nodes, protocol, bug } },
+    { network, prepare, store: { nodes: test.nodes, protocol } },
   );
   for (const event of events) {
     if (!isOpEvent(event) || event.type === "invoke") continue;

@@ -5,20 +5,24 @@
 
 import assert from "node:assert";
 import { expect, test } from "vitest";
+import { createCore } from "../../../../src/reference/server/create-core.js";
 import type { Invariants } from "../../../../src/reference/server/protocol/invariants.js";
-import type { BugName } from "../../../../src/reference/server/protocol/planted-bugs.js";
 import type { Input } from "../../../../src/reference/server/protocol/protocol.js";
 import type { Json, RaftConfig } from "../../../../src/reference/server/protocol/wire.js";
-import { RaftCore } from "../../../../src/reference/server/raft/raft.js";
+import type { RaftCore } from "../../../../src/reference/server/raft/raft.js";
 import { Draws } from "../../../checker/isolation/random.js";
 import { rounds } from "../../../rounds.js";
+import { loadCreateCore } from "../hunt/variants.js";
 import { raftConfig } from "./single-node.js";
 
 type Untimed<T> = T extends unknown ? Omit<T, "nowMs" | "clockMs"> : never;
 
+/** A patched variant has a class `RaftCore` of its own. */
+type RaftNode = Pick<RaftCore, "step" | "state" | "leadership">;
+
 class Cluster {
   readonly names: readonly string[];
-  readonly cores = new Map<string, RaftCore>();
+  readonly cores = new Map<string, RaftNode>();
   readonly messages: { readonly from: string; readonly to: string; readonly message: Json }[] = [];
   /** The leader of each term. */
   readonly leaders = new Map<number, string>();
@@ -26,12 +30,12 @@ class Cluster {
   readonly committed = new Map<number, { readonly text: string; readonly term: number; readonly byTerm: number }>();
   nowMs = 0;
   readonly #disks = new Map<string, readonly Json[]>();
-  readonly #create: (self: string) => RaftCore;
+  readonly #create: (self: string) => RaftNode;
   /** By request: the last acknowledged write when a read began; the value of a write. */
   readonly #requests: { readonly isRead: boolean; readonly value: number }[] = [];
   #acknowledged = 0;
 
-  constructor(config: RaftConfig, nodes: number, bug: BugName | undefined) {
+  constructor(config: RaftConfig, nodes: number, create: typeof createCore) {
     this.names = Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
     this.#create = (self) => {
       const peers = this.names.filter((name) => name !== self);
@@ -39,7 +43,7 @@ class Cluster {
         assert: (holds, invariant) => assert(holds, invariant),
         listPeers: <T>() => peers.flatMap((peer) => this.cores.get(peer) ?? []) as T[],
       };
-      return new RaftCore(config, { self, peers, seed: 1, ...(bug === undefined ? { invariants } : { bug }) });
+      return create(config, { self, peers, seed: 1, invariants }) as RaftNode;
     };
     for (const name of this.names) this.restart(name);
   }
@@ -75,7 +79,7 @@ class Cluster {
     this.#check(name, core);
   }
 
-  #check(name: string, { state: { term, commit, entries }, leadership }: RaftCore): void {
+  #check(name: string, { state: { term, commit, entries }, leadership }: RaftNode): void {
     for (let index = entries.baseIndex + 1; index <= commit; index++) {
       const entry = entries.entry(index)!;
       const known = this.committed.get(index);
@@ -98,10 +102,10 @@ class Cluster {
 }
 
 /** @throws the property that was violated */
-function explore(seed: number, nodes: number, bug?: BugName): Cluster {
+function explore(seed: number, nodes: number, create = createCore): Cluster {
   const draws = new Draws(seed);
   const config = raftConfig({ preVote: draws.chance(0.5), snapshotEvery: draws.chance(0.5) ? 4 : 1000 });
-  const cluster = new Cluster(config, nodes, bug);
+  const cluster = new Cluster(config, nodes, create);
   const { names, messages, cores } = cluster;
   let side = new Set<string>();
   for (let step = 0; step < 600; step++) {
@@ -149,8 +153,9 @@ test.each([
   ["raft-no-election-restriction", /lacks a committed entry/],
   ["raft-no-read-index", /a read missed/],
   ["raft-no-log-matching", /committed/],
-] as const)("the planted bug %s violates one of them", (bug, property) => {
+] as const)("the planted bug %s violates one of them", async (bug, property) => {
+  const create = await loadCreateCore(bug);
   expect(() => {
-    for (let seed = 1; seed <= 400; seed++) explore(seed, 3, bug);
+    for (let seed = 1; seed <= 400; seed++) explore(seed, 3, create);
   }).toThrow(property);
 });

@@ -1,15 +1,16 @@
 import { expect, test } from "vitest";
-import type { BugName } from "../../../../src/reference/server/protocol/planted-bugs.js";
+import type { createCore } from "../../../../src/reference/server/create-core.js";
 import type { Effect } from "../../../../src/reference/server/protocol/protocol.js";
 import type { Json } from "../../../../src/reference/server/protocol/wire.js";
 import { RaftState } from "../../../../src/reference/server/raft/raft-state.js";
+import { loadCreateCore } from "../hunt/variants.js";
 import { SingleNode, raftConfig, replies, sentTo } from "./single-node.js";
 
 function createNode(
   config: ReturnType<typeof raftConfig>,
-  { bug, persisted = [] }: { readonly bug?: BugName | undefined; readonly persisted?: readonly Json[] },
+  { create, persisted = [] }: { readonly create?: typeof createCore; readonly persisted?: readonly Json[] },
 ): SingleNode {
-  return new SingleNode(config, "n1", persisted, ["n1", "n2", "n3"], bug);
+  return new SingleNode(config, "n1", persisted, ["n1", "n2", "n3"], create);
 }
 
 /** Creates the leader of term 1, elected with the vote of n2. */
@@ -113,44 +114,46 @@ test("a vote is persisted before it is sent, and survives a restart", () => {
 });
 
 /** Whether a node that voted in term 3 votes for another candidate after a restart. */
-function votesAgain(term: number, bug?: BugName): boolean {
+function votesAgain(term: number, create?: typeof createCore): boolean {
   const config = raftConfig({ preVote: false });
   const request = { kind: "vote", lastIndex: 0, lastTerm: 0, pre: false };
-  const node = createNode(config, { bug });
+  const node = createNode(config, { create });
   node.nowMs = 500;
   expect(sentTo("n2", node.receive("n2", { ...request, term: 3 }))).toMatchObject([{ granted: true }]);
-  const restarted = createNode(config, { bug, persisted: node.persisted });
+  const restarted = createNode(config, { create, persisted: node.persisted });
   restarted.nowMs = 500;
   const [answer] = sentTo("n3", restarted.receive("n3", { ...request, term }));
   return (answer as { granted: boolean }).granted;
 }
 
-test("without a durable vote or term a node votes twice", () => {
+test("without a durable vote or term a node votes twice", async () => {
   expect([votesAgain(3), votesAgain(2)]).toEqual([false, false]);
-  expect([votesAgain(3, "raft-vote-not-durable"), votesAgain(2, "raft-vote-not-durable")]).toEqual([true, false]);
-  expect([votesAgain(3, "raft-term-not-durable"), votesAgain(2, "raft-term-not-durable")]).toEqual([true, true]);
+  const forgetsVote = await loadCreateCore("raft-vote-not-durable");
+  expect([votesAgain(3, forgetsVote), votesAgain(2, forgetsVote)]).toEqual([true, false]);
+  const forgetsTerm = await loadCreateCore("raft-term-not-durable");
+  expect([votesAgain(3, forgetsTerm), votesAgain(2, forgetsTerm)]).toEqual([true, true]);
 });
 
 const OLD_ENTRY = { index: 1, term: 1, command: { op: "write", key: "x", value: 1 } };
 
 /** Creates the leader of term 2, with an entry of term 1 that may not be committed. */
-function createSuccessor(bug?: BugName): SingleNode {
-  const node = createNode(raftConfig({ preVote: false }), { bug, persisted: [{ term: 1, vote: null }, OLD_ENTRY] });
+function createSuccessor(create?: typeof createCore): SingleNode {
+  const node = createNode(raftConfig({ preVote: false }), { create, persisted: [{ term: 1, vote: null }, OLD_ENTRY] });
   node.fireTimer("election", 250);
   node.receive("n2", { kind: "voted", term: 2, requestTerm: 2, pre: false, granted: true });
   return node;
 }
 
 /** The data of the leader when a majority has the old entry, but no entry of the current term. */
-function dumpAfterOldEntry(bug?: BugName): unknown {
-  const node = createSuccessor(bug);
+function dumpAfterOldEntry(create?: typeof createCore): unknown {
+  const node = createSuccessor(create);
   node.receive("n2", { kind: "appended", term: 2, ok: true, index: 1, round: 1 });
   return (replies(node.request({ op: "dump" }))[0] as { value: unknown }).value;
 }
 
-test("an entry of an earlier term is not committed before one of the current term, even if a majority has it", () => {
+test("an entry of an earlier term is not committed before one of the current term, even if a majority has it", async () => {
   expect(dumpAfterOldEntry()).toEqual({});
-  expect(dumpAfterOldEntry("raft-commits-earlier-term")).toEqual({ x: [1] });
+  expect(dumpAfterOldEntry(await loadCreateCore("raft-commits-earlier-term"))).toEqual({ x: [1] });
 });
 
 /** The number of messages to n2 after a request to change the voters. */
@@ -158,9 +161,9 @@ function countChangeMessages(node: SingleNode): number {
   return sentTo("n2", node.request({ op: "voters", change: "remove", node: "n3" })).length;
 }
 
-test("the voters do not change before an entry of the current term is committed", () => {
+test("the voters do not change before an entry of the current term is committed", async () => {
   expect(countChangeMessages(createSuccessor())).toBe(0);
-  expect(countChangeMessages(createSuccessor("raft-config-before-own-term"))).toBe(1);
+  expect(countChangeMessages(createSuccessor(await loadCreateCore("raft-config-before-own-term")))).toBe(1);
   const committed = createSuccessor();
   committed.receive("n2", { kind: "appended", term: 2, ok: true, index: 2, round: 1 });
   expect(countChangeMessages(committed)).toBe(1);
@@ -296,7 +299,7 @@ test.each([
 });
 
 test("a snapshot that contradicts the log replaces all of it", () => {
-  const state = new RaftState({ voters: ["n1", "n2", "n3"], snapshotEvery: 100, hasBug: () => false });
+  const state = new RaftState({ voters: ["n1", "n2", "n3"], snapshotEvery: 100 });
   state.setTermAndVote(1, null, []);
   for (let i = 0; i < 3; i++) state.append({ op: "noop" }, []);
   state.install({ ...state.snapshot, index: 2, term: 2 }, []);

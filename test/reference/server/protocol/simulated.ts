@@ -13,12 +13,11 @@ import {
   type ClusterSimulationResult,
   simulateCluster,
 } from "../hunt/simulate-cluster.js";
-import type { BugName } from "../../../../src/reference/server/protocol/planted-bugs.js";
 import { isLinearizable, registerOps } from "./linearizable.js";
 
 export { DELETES, WITHOUT_KILLS } from "../hunt/bug-simulations.js";
 
-export type Simulated = ClusterSimulationConfig & { readonly bug?: BugName };
+export type Simulated = ClusterSimulationConfig;
 export type Property = (run: ClusterSimulationResult) => boolean;
 
 export interface Seeds {

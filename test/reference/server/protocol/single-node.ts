@@ -1,7 +1,6 @@
 /** The protocol core of a single node. Tests simulate its peers, clock and disk, and check its effects. */
 
 export { leaderConfig, quorumConfig, raftConfig } from "../hunt/bug-simulations.js";
-import type { BugName } from "../../../../src/reference/server/protocol/planted-bugs.js";
 import { createCore } from "../../../../src/reference/server/create-core.js";
 import type { Core, Effect } from "../../../../src/reference/server/protocol/protocol.js";
 import type {
@@ -27,14 +26,9 @@ export class SingleNode {
     self = "n1",
     persisted: readonly Json[] = [],
     peers = ["n1", "n2", "n3"],
-    bug?: BugName,
+    create = createCore,
   ) {
-    this.#core = createCore(config, {
-      self,
-      peers: peers.filter((peer) => peer !== self),
-      seed: 1,
-      ...(bug === undefined ? {} : { bug }),
-    });
+    this.#core = create(config, { self, peers: peers.filter((peer) => peer !== self), seed: 1 });
     this.persisted = [...persisted];
     this.started = this.#step({ kind: "start", entries: persisted, ...this.now() });
   }
