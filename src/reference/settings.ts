@@ -104,7 +104,7 @@ export interface StoreConfig {
   /** Whether it syncs every acknowledged write. */
   readonly fsync: boolean;
   /** Name of the planted bug that all nodes have. */
-  readonly bug?: string;
+  readonly bug?: BugName;
   /** The settings that were given, by their names in camel case. */
   readonly given: Given;
 }
@@ -167,7 +167,7 @@ export function configureStore(
     problems.push(invalidValue("--bug", bug ?? "", "expected a name from the list of kvtest run --bug"));
   else if (planted !== undefined && planted.mode !== mode)
     problems.push(`--bug ${bug} requires --mode ${planted.mode}`);
-  return { nodes, ...(datacenters && { datacenters }), protocol, fsync, ...(bug !== undefined && { bug }), given };
+  return { nodes, ...(datacenters && { datacenters }), protocol, fsync, ...(planted && { bug: planted.name }), given };
 }
 
 /** The default timeouts suffice for delays up to this, ms. */

@@ -13,7 +13,7 @@ import type { LinkName } from "../../nemesis/system.js";
 import { type DatacenterConfig, distanceBetween } from "../core/datacenters.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { createCore } from "./server/create-core.js";
-import { type BugName, findPlantedBug } from "./server/protocol/planted-bugs.js";
+import type { BugName } from "./server/protocol/planted-bugs.js";
 import { Simulation, type SimulationOptions } from "./server/protocol/simulate.js";
 import type { ProtocolConfig, Request } from "./server/protocol/wire.js";
 import type { RequestResult, Channel, Dial } from "./connection.js";
@@ -26,7 +26,7 @@ export interface SimulatedClusterOptions {
   readonly seed: number;
   readonly datacenters?: DatacenterConfig;
   /** Name of a planted bug that all nodes have. */
-  readonly bug?: string;
+  readonly bug?: BugName;
   /** What differs from a local network and a solid-state disk. */
   readonly network?: Partial<SimulationOptions>;
 }
@@ -49,12 +49,11 @@ export class SimulatedCluster implements TestCluster {
   #hasWork = false;
 
   constructor({ nodes, protocol, seed, datacenters, bug, network }: SimulatedClusterOptions) {
-    const planted = requireBug(bug);
     this.nodes = nodes.map((name) => ({ name }));
     this.simulation = new Simulation({
       seed,
       nodes,
-      createCore: (members) => createCore(protocol, planted === null ? members : { ...members, bug: planted }),
+      createCore: (members) => createCore(protocol, { ...members, bug }),
       latencyMs: LATENCY_MS,
       lossRate: 0,
       duplicateRate: 0,
@@ -221,11 +220,4 @@ class SimulatedChannel implements Channel {
 async function runPendingCallbacks(): Promise<void> {
   await new Promise<void>((resolve) => process.nextTick(resolve));
   await new Promise<void>((resolve) => process.nextTick(resolve));
-}
-
-function requireBug(name: string | undefined): BugName | null {
-  if (name === undefined) return null;
-  const found = findPlantedBug(name);
-  if (found === null) throw new Error(`unknown planted bug: ${name}`);
-  return found.name;
 }

@@ -9,6 +9,7 @@ import { createPlainHardware } from "../cluster/node-hardware.js";
 import type { NodeProgram } from "../cluster/node-program.js";
 import { createReferenceFaults } from "../cluster/reference-hardware.js";
 import type { Address } from "../core/endpoint.js";
+import type { BugName } from "./server/protocol/planted-bugs.js";
 import type { NodeConfig, ProtocolConfig } from "./server/protocol/wire.js";
 import { createAdminClient } from "./admin-client.js";
 import { createAdminActions } from "./admin.js";
@@ -23,7 +24,7 @@ interface ReferenceOptions {
   readonly fsync: boolean;
   readonly seed: number;
   /** Name of a planted bug that all nodes have. */
-  readonly bug?: string;
+  readonly bug?: BugName;
   /** Node i (from 0) listens on portBase+2i (TCP) and portBase+2i+1 (HTTP); null: on any free ports. */
   readonly portBase: number | null;
 }

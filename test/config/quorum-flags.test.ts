@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import { describeProtocol } from "../../src/reference/reference.js";
-import { parseNodeConfig } from "../../src/reference/server/config.js";
 import { parseConfigFile } from "../../src/run/config-file.js";
 import { listProblems, planReference } from "./plan-test.js";
 import { addHeader, planStore } from "./store-of.js";
@@ -59,22 +58,9 @@ test("every optional part has a flag, and quorums refer to the N replicas of a k
   });
 });
 
-test("nodes, config.json and the report accept the parsed configuration", () => {
+test("config.json and the report accept the parsed configuration", () => {
   const set = { ...ALL, "workload.delete-rate": 0.3 };
   const { protocol } = quorum(set);
-  const peers = ["n2", "n3", "n4", "n5"].map((name) => ({ name, host: "127.0.0.1", port: 1024 }));
-  const node = {
-    name: "n1",
-    host: "127.0.0.1",
-    port: 0,
-    httpPort: 0,
-    dataDir: "/x",
-    peers,
-    fsync: true,
-    seed: 1,
-    protocol,
-  };
-  expect(parseNodeConfig(JSON.stringify(node))).toMatchObject({ ok: true });
   const read = parseConfigFile(JSON.stringify(addHeader(planReference({ mode: "quorum", set }).test)));
   expect(read.ok && configureStore(read.value.database.settings, read.value, []).protocol).toEqual(protocol);
   expect(describeProtocol(protocol, 5).join("; ").replaceAll(/\s/g, " ")).toBe(
@@ -110,21 +96,6 @@ test("flags without an effect in this combination or mode are rejected", () => {
   expect(problemsOf(ALL, "abd")).toHaveLength(11);
 });
 
-test("a node rejects a quorum larger than the number of replicas", () => {
-  const parsed = quorum({ replicas: "3" });
-  const protocol = { ...parsed.protocol, writeQuorum: 4, siblings: "x" };
-  const peers = ["n2", "n3", "n4", "n5"].map((name) => ({ name, host: "127.0.0.1", port: 1024 }));
-  const node = {
-    name: "n1",
-    host: "127.0.0.1",
-    port: 0,
-    httpPort: 0,
-    dataDir: "/x",
-    peers,
-    fsync: true,
-    seed: 1,
-    protocol,
-  };
-  const refused = parseNodeConfig(JSON.stringify(node));
-  expect(refused.ok ? [] : refused.problems).toHaveLength(2);
+test("a quorum larger than the number of replicas is reported together with other problems", () => {
+  expect(problemsOf({ replicas: "3", writeQuorum: "4", versioning: "vector-clock", siblings: "x" })).toHaveLength(2);
 });

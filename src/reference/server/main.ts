@@ -3,6 +3,9 @@
  *
  *     node main.js '<NodeConfig as JSON>'
  *
+ * The program trusts this argument. kvtest makes it from settings that their schemas have validated (`../settings.ts`), and
+ * the compiler checks that it has this type.
+ *
  * Prints one ReadyLine on stdout once all listeners are open. Stops when stdin ends: the parent process holds the other
  * end of that pipe, so a parent that dies, even by SIGKILL, leaves no node behind.
  */
@@ -12,26 +15,20 @@ import fs from "node:fs";
 import type { AddressInfo, ListenOptions, Server } from "node:net";
 import path from "node:path";
 import { pino } from "pino";
-import { parseNodeConfig } from "./config.js";
 import { createFaultyDisk } from "./disk.js";
 import { watchHardwareFile } from "./hardware.js";
 import { createHttpServer } from "./http.js";
 import { Log, DamagedLogError } from "./log.js";
 import { ReplicaNode } from "./node.js";
 import { Peers } from "./peers.js";
-import { type BugName, findPlantedBug } from "./protocol/planted-bugs.js";
 import { createCore, logFormat } from "./create-core.js";
 import { createTcpServer } from "./tcp.js";
 import type { NodeConfig, ReadyLine } from "./protocol/wire.js";
 
-const EXIT = { stopped: 0, logDamaged: 65, noPort: 69, diskFailure: 74, badConfig: 254, bug: 255 } as const;
+const EXIT = { stopped: 0, logDamaged: 65, noPort: 69, diskFailure: 74, bug: 255 } as const;
 
-const parsed = parseNodeConfig(process.argv[2]);
-if (parsed.ok) run(parsed.config);
-else {
-  process.stderr.write(`${["bad configuration:", ...parsed.problems].join("\n  ")}\n`);
-  process.exitCode = EXIT.badConfig;
-}
+// Only kvtest starts this program, see above.
+run(JSON.parse(process.argv[2]!) as NodeConfig);
 
 function run(config: NodeConfig): void {
   const destination = pino.destination({ fd: 2, sync: true });
@@ -80,7 +77,7 @@ function run(config: NodeConfig): void {
       peers: names,
       seed: config.seed,
       previousStarts: config.previousStarts ?? 0,
-      ...plantedBugOf(config),
+      bug: config.bug,
     }),
     log,
     send: (to, message) => peers.send(to, message),
@@ -113,12 +110,6 @@ async function listen(config: NodeConfig, node: ReplicaNode, onError: (error: Er
     ),
   );
   return { ready: true, name, port: portOf(tcp), httpPort: portOf(http), pid: process.pid, ...socket };
-}
-
-/** `parseNodeConfig` has already rejected unknown names. */
-function plantedBugOf({ bug }: NodeConfig): { readonly bug?: BugName } {
-  const found = bug === undefined ? null : findPlantedBug(bug);
-  return found === null ? {} : { bug: found.name };
 }
 
 function portOf(server: Server): number {

@@ -65,16 +65,6 @@ describe("a node ends", () => {
 });
 
 describe("a node refuses to start", () => {
-  test("with code 254 and all problems if its configuration is invalid", async () => {
-    const { code, stdout, stderr } = await runToExit([JSON.stringify({ name: "n1", port: "x" })]);
-    expect(code).toBe(254);
-    expect(stdout).toBe("");
-    expect(stderr).toContain("bad configuration:\n  host is missing");
-    expect(stderr).toContain('port is "x", expected 0 (any) .. 65535');
-    expect(stderr).toContain("protocol is missing");
-    expect((await runToExit([])).code).toBe(254);
-  });
-
   test("with code 65 and the position if its log is damaged", async () => {
     const node = cluster.node({ name: "n1", peers: [], protocol: single });
     await node.start();

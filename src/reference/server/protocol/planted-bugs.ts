@@ -5,11 +5,10 @@
  * them within a few runs. Bugs that only measure the checkers are patches, in `test/reference/server/hunt/patched-bugs.ts`.
  */
 
-import type { ProtocolConfig } from "./wire.js";
-
 export interface PlantedBug {
   readonly name: string;
-  readonly mode: ProtocolConfig["mode"];
+  /** As for `--mode`. */
+  readonly mode: string;
   /** The violated property, named after the checker that detects it. */
   readonly breaks: "linearizable" | "regular" | "fresh" | "converges";
   /** One line that explains the mistake. */

@@ -6,6 +6,7 @@
 
 import type { Json } from "../../../../checker/base/json.js";
 import type { DoneMicroOp, MicroOp } from "../../../../checker/base/micro-op.js";
+import type { BugName } from "./planted-bugs.js";
 
 export type { DoneMicroOp, Json, MicroOp };
 export type NodeName = string;
@@ -108,7 +109,7 @@ export interface NodeConfig {
   /** How often this node was started before, so that it can detect an emptied disk. Absent: not counted. */
   readonly previousStarts?: number;
   /** Name of a planted bug, see `planted-bugs.ts`; absent: none. */
-  readonly bug?: string;
+  readonly bug?: BugName;
   /** File with emulated clock and disk faults, see `hardware.ts`; absent: none. */
   readonly hardwareFile?: string;
   /** Also listen on a Unix socket in Linux's abstract namespace, with a random name. Absent: no. */
