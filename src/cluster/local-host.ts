@@ -1,8 +1,10 @@
 /** Runs the processes of nodes on this machine. `host-agent.ts` does the same for a remote host. */
 
+import type { ChildProcess } from "node:child_process";
 import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
+import { finished } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "../../checker/base/text.js";
 import type { NodeProcesses } from "../../nemesis/host/node-processes.js";
@@ -10,6 +12,7 @@ import { packageFile } from "../../nemesis/host/package-file.js";
 import { canChangeUser } from "../../nemesis/host/privileges.js";
 import type { ProcessTarget } from "../../nemesis/host/process-group.js";
 import { type ProgramOptions, type StartedProgram, startProgram } from "../../nemesis/host/sandbox.js";
+import { killProcesses } from "../../nemesis/host/signal.js";
 import { listensAt, listSockets, readSocketTable } from "../../nemesis/host/sockets.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import { createProcessTarget, type UndoJournal } from "../../nemesis/index.js";
@@ -23,6 +26,8 @@ import { prepareWithoutRoot } from "./without-root.js";
 
 /** How often a node whose first process has ended is asked whether anything else still runs for it. */
 const END_POLL_INTERVAL_MS = 50;
+/** How long output may stay open after the end of all known processes. Without a sandbox, others may have inherited it. */
+const OUTPUT_END_MS = 2_000;
 
 /** A machine that runs nodes. */
 export interface Host {
@@ -59,6 +64,11 @@ export interface NodeLaunch extends LaunchCommand, NodePlacement, Pick<ProgramOp
   readonly withoutRoot?: boolean;
   /** Whether the program prints a ready line on stdout. Otherwise its stdout goes to the log. */
   readonly hasReadyLine: boolean;
+  /**
+   * For a program on this machine that talks over its standard streams. `open` gets them before any output can be lost.
+   * Standard error goes to the log, unless `hasStderr`.
+   */
+  readonly pipes?: { readonly hasStderr: boolean; open(child: ChildProcess): void };
 }
 
 /** The JSON that a program may print on stdout, once it accepts requests. */
@@ -135,7 +145,8 @@ export function createNodeRunner(name: string, { dataDir, logFile, guardian, jou
   let readyLine: Promise<ReadyLine> = new Promise(() => undefined);
   let ended: Promise<ExitStatus> = Promise.resolve(NO_STATUS);
   let undoEntries: number[] = [];
-  const processes = createProcessTarget(name, async () => (await members?.list()) ?? [], { journal });
+  const listMembers = async () => (await members?.list()) ?? [];
+  const processes = createProcessTarget(name, listMembers, { journal });
 
   const record = (): void => {
     if (members === null || pid === null) return;
@@ -145,12 +156,15 @@ export function createNodeRunner(name: string, { dataDir, logFile, guardian, jou
     if (identity.isInit !== true) undoEntries.push(journal.begin({ undo: "end", processes: identity.known }));
   };
 
-  const awaitEnd = async (program: StartedProgram, firstPid: number): Promise<ExitStatus> => {
+  const awaitEnd = async (program: StartedProgram, firstPid: number, hasPipes: boolean): Promise<ExitStatus> => {
     const endLimit = limitLog(logFile);
     const { code, signal } = await program.exited;
+    // Nothing can talk to the other processes of such a node any more.
+    if (hasPipes) await killProcesses(listMembers);
     const isAlone = (await processes.state()) === "gone";
     while ((await processes.state()) !== "gone") await sleep(END_POLL_INTERVAL_MS);
     program.release();
+    if (hasPipes) await readRemainingOutput(program.child);
     endLimit();
     guardian.forget(firstPid);
     for (const entry of undoEntries) journal.end(entry);
@@ -161,7 +175,7 @@ export function createNodeRunner(name: string, { dataDir, logFile, guardian, jou
 
   return {
     processes,
-    async start({ command, args = [], cwd = ".", files = {}, withoutRoot = false, hasReadyLine, ...where }) {
+    async start({ command, args = [], cwd = ".", files = {}, withoutRoot = false, hasReadyLine, pipes, ...where }) {
       if (pid !== null) throw new Error(`${name} is already running`);
       for (const [path, text] of Object.entries(files)) {
         if (existsSync(path)) continue;
@@ -171,17 +185,25 @@ export function createNodeRunner(name: string, { dataDir, logFile, guardian, jou
       const user = withoutRoot ? changeUser(where.dataDir ?? dataDir, resolve(cwd), where) : {};
       const log = openSync(logFile, "a");
       const words = [command, ...args];
-      const program = startProgram({ ...where, ...user, words, cwd, stdout: hasReadyLine ? "pipe" : log, stderr: log });
+      const program = startProgram({
+        ...where,
+        ...user,
+        words,
+        cwd,
+        stdout: hasReadyLine || pipes !== undefined ? "pipe" : log,
+        stderr: pipes?.hasStderr === true ? "pipe" : log,
+      });
       closeSync(log);
+      pipes?.open(program.child);
       const { pid: started = null, stdout } = program.child;
       pid = started;
       if (started !== null) guardian.watch(started, { group: started });
       if (hasReadyLine) readyLine = readReadyLine(stdout ?? null);
       members = await program.members.catch((error: unknown) => {
-        throw new HostError(`${name} could not be started in ${cwd}: ${errorMessage(error)}`);
+        throw new HostError(`${name} could not be started in ${cwd}: ${errorMessage(error)}`, { cause: error });
       });
       // Without a number, `members` has thrown.
-      ended = awaitEnd(program, started!);
+      ended = awaitEnd(program, started!, pipes !== undefined);
       record();
       return started!;
     },
@@ -200,6 +222,13 @@ export function createNodeRunner(name: string, { dataDir, logFile, guardian, jou
       return own?.some((socket) => listensAt(socket, at)) === false && isTaken();
     },
   };
+}
+
+async function readRemainingOutput({ stdout, stderr }: ChildProcess): Promise<void> {
+  const outputs = [stdout, stderr].filter((stream) => stream !== null);
+  const read = Promise.allSettled(outputs.map((stream) => finished(stream, { writable: false })));
+  await Promise.race([read, sleep(OUTPUT_END_MS, null, { ref: false })]);
+  for (const stream of outputs) stream.destroy();
 }
 
 /** What starts a program without root's rights to files. */

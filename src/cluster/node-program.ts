@@ -7,7 +7,7 @@ import type { ClusterDefinition, LaunchCommand, NodeSpec } from "./launch.js";
 import type { NodeDefinition } from "./node-definition.js";
 import type { NodeFiles } from "./node-files.js";
 import type { NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
-import type { NodeLaunch, ReadyLine } from "./local-host.js";
+import type { ExitStatus, NodeLaunch, ReadyLine } from "./local-host.js";
 
 /** The name and listen address of a node whose process is running. */
 export type RunningNode = Address & { readonly name: string };
@@ -17,13 +17,16 @@ export interface NodeProgram {
   launch(
     spec: NodeSpec,
     ready: ReadyLine | null,
-  ): LaunchCommand & Pick<NodeLaunch, "files" | "withoutRoot" | "dataDir">;
+  ): LaunchCommand & Pick<NodeLaunch, "files" | "withoutRoot" | "dataDir" | "pipes" | "sandbox">;
   /** Default: the nodes have the files of their host. */
   readonly files?: NodeFiles;
   /** Those of clients and of the commands after a start. The cluster closes them. Default: there are no such programs. */
   readonly clientFiles?: NodeFiles;
-  /** How to detect that a node is ready: it prints a ready line on stdout, or `isReady` is polled. */
-  readonly readyBy: "ready line" | "polling";
+  /**
+   * How to detect that a node is ready: it prints a ready line on stdout, `isReady` is polled, or a handshake succeeds. A
+   * handshake has its own timeout, and explains its own failures, also an early exit.
+   */
+  readonly readyBy: "ready line" | "polling" | ((spec: NodeSpec) => Promise<void>);
   readonly readyTimeoutMs: number;
   /** Default: a replica that starts at once and must not exit by itself. */
   describeNode?(name: string): NodeDefinition & Pick<ClusterDefinition, "mayExit">;
@@ -53,6 +56,8 @@ export interface NodeProgram {
   isJoinable?(node: Endpoint): Promise<boolean>;
   /** Follows a start. `signal`: aborted when the process ends. Rejects only after the first start, if it does not succeed. */
   afterStart?(spec: NodeSpec, signal: AbortSignal): Promise<void>;
+  /** Called when nothing runs for a node any more. `status`: null if kvtest ended it. */
+  afterEnd?(name: string, status: ExitStatus | null): void;
   /** Whether the nodes have formed a cluster. Never rejects. Default: as soon as all of them are ready. */
   isFormed?(): Promise<boolean>;
   /** Called once, when the cluster has formed for the first time. */

@@ -200,7 +200,10 @@ export class ClusterNode {
     this.#exited = this.#awaitEnd(pid);
     // Some databases are ready only after the other nodes have reached them, so the links need the port now.
     if (!hasReadyLine) await onReady(this.#buildReadyLine(pid));
-    const ready = await this.#awaitReady(hasReadyLine ? runner.awaitReadyLine() : null, pid);
+    const ready =
+      typeof program.readyBy === "function"
+        ? await this.#awaitHandshake(program.readyBy({ ...spec, isRestart: this.#isSetUp }), pid)
+        : await this.#awaitReady(hasReadyLine ? runner.awaitReadyLine() : null, pid);
     this.#ready = ready;
     if (this.#state === "starting") this.#state = "running";
     if (hasReadyLine) await onReady(ready);
@@ -211,7 +214,7 @@ export class ClusterNode {
   }
 
   async #awaitEnd(pid: number): Promise<ExitStatus> {
-    const { hardware, runner, onExit } = this.#options;
+    const { program, hardware, runner, onExit } = this.#options;
     const status = await runner.awaitEnd();
     hardware.processEnded(pid);
     this.#alive.abort();
@@ -219,6 +222,7 @@ export class ClusterNode {
     onExit();
     const state = this.#state;
     this.#started = null;
+    program.afterEnd?.(this.name, state === "stopping" ? null : status);
     if (state === "stopping") return status;
     const log = readLogEnd(this.#options.logFile, this.#logFrom);
     this.#report(state, describeStatus(status), this.#findAllowance(status, log));
@@ -291,6 +295,17 @@ export class ClusterNode {
   async #findListeners(): Promise<readonly Address[] | null> {
     if (this.#pid === null || !existsSync(this.#options.logFile)) return null;
     return findListeners(this.processes).catch(() => null);
+  }
+
+  /** If the handshake fails, all processes of the node are killed. */
+  async #awaitHandshake(handshake: Promise<void>, pid: number): Promise<ReadyLine> {
+    try {
+      await handshake;
+      return this.#buildReadyLine(pid);
+    } catch (error) {
+      await this.kill();
+      throw error;
+    }
   }
 
   /** `readyLine`: null if `isReady` is polled. If the node does not become ready, all its processes are killed. */

@@ -1,20 +1,24 @@
-/** The nodes, services and clients of a Maelstrom test, connected by a simulated network. */
+/** Connects the nodes, services and clients of a Maelstrom test by a simulated network. A `Cluster` runs the nodes. */
 
-import { accessSync, closeSync, constants, mkdirSync, openSync, readSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { accessSync, closeSync, constants, openSync, readSync } from "node:fs";
+import { join } from "node:path";
 import type { NodeExit as RecordedExit } from "../../checker/run/run-record.js";
-import type { FaultKind, FaultSupport, System, UndoJournal } from "../../nemesis/index.js";
+import { explainNoSandbox } from "../../nemesis/host/sandbox.js";
+import type { FaultKind, FaultSupport, System, Target, UndoJournal } from "../../nemesis/index.js";
 import { REAL_TIME } from "../../nemesis/time.js";
 import { poll } from "../../nemesis/timeout.js";
+import { Cluster } from "../cluster/cluster.js";
+import { openExternalHardware } from "../cluster/external-hardware.js";
 import { describeProcessSupport } from "../cluster/fault-support.js";
-import { Guardian } from "../cluster/guardian.js";
-import type { LaunchCommand } from "../cluster/launch.js";
+import type { NodeSpec } from "../cluster/launch.js";
+import { type ExitStatus, openLocalHost } from "../cluster/local-host.js";
 import type { NodeFiles } from "../cluster/node-files.js";
-import type { HardwareFaults, NodeHardware } from "../cluster/node-hardware.js";
+import type { NodeProgram } from "../cluster/node-program.js";
 import { describeStatus, dropUsage, readLogEnd } from "../cluster/node.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { MaelstromClient, type MaelstromClientOptions, type MalformedReply } from "./client.js";
 import { MaelstromMessageLog } from "./message-log.js";
+import { LINE_BYTES_MAX, MessageStream, PENDING_BYTES_MAX } from "./message-stream.js";
 import { type Body, type Message, parseLine } from "./message.js";
 import { CLIENT_NAME, type Latency, SimulatedNetwork } from "./network.js";
 import {
@@ -31,7 +35,6 @@ import {
   undeliverableMessage,
   unexpectedExit,
 } from "./node-problem.js";
-import { type NodeExit, NodeProcess, LINE_BYTES_MAX, PENDING_BYTES_MAX } from "./node-process.js";
 import { replyShape, type ReplyShape } from "./reply.js";
 import { createServices, replyTo } from "./services.js";
 
@@ -98,12 +101,11 @@ export class MaelstromCluster implements TestCluster {
   #messageWatch: NodeJS.Timeout | null = null;
   readonly network: SimulatedNetwork;
   readonly #options: MaelstromClusterOptions;
-  readonly #guardian: Guardian;
-  readonly #nodes: ReadonlyMap<string, NodeProcess>;
-  /** Clocks, disks and files of the nodes, if the schedule has faults in them. */
-  readonly #hardware = new Map<string, NodeHardware>();
+  /** The processes of the nodes. It exists before the first of them starts. */
+  #cluster!: Cluster;
+  readonly #nodes: ReadonlyMap<string, MessageStream>;
   readonly #clients = new Set<MaelstromClient>();
-  /** Nodes that have replied to init since their last start. */
+  /** Nodes whose running process has replied to init. */
   readonly #initialized = new Set<string>();
   readonly #exits = new Map<string, NodeProblem>();
   /** Nodes whose disk fails at the moment. */
@@ -112,10 +114,9 @@ export class MaelstromCluster implements TestCluster {
   #isStopping = false;
 
   constructor(options: MaelstromClusterOptions) {
-    const { nodes, seed, latency, dir, observer } = options;
+    const { nodes, seed, latency, observer } = options;
     this.nodes = nodes.map((name) => ({ name }));
     this.#options = options;
-    this.#guardian = new Guardian(dir);
     const { sent, received } = observer;
     this.network = new SimulatedNetwork({
       seed,
@@ -125,8 +126,7 @@ export class MaelstromCluster implements TestCluster {
       ...(sent === undefined ? {} : { onSent: sent }),
       ...(received === undefined ? {} : { onReceived: received }),
     });
-    mkdirSync(join(dir, "logs"), { recursive: true });
-    this.#nodes = new Map(nodes.map((name) => [name, this.#createNode(name)]));
+    this.#nodes = new Map(nodes.map((name) => [name, this.#createStream(name)]));
     for (const [name, service] of Object.entries(createServices(seed))) {
       this.network.attach(name, {
         kind: "service",
@@ -136,14 +136,53 @@ export class MaelstromCluster implements TestCluster {
     }
   }
 
-  /** Starts and initializes all nodes. @throws NodeFailure */
+  /** Starts and initializes all nodes. If one fails, stops all of them. @throws NodeFailure */
   async start(): Promise<void> {
-    const { nodes, setup } = this.#options;
-    await this.#openHardware();
-    await Promise.all(nodes.map((name) => this.#startNode(name)));
-    // Nodes may send messages to each other after the setup request, so all of them must be initialized before.
-    if (setup !== null) await Promise.all(nodes.map((name) => this.#request(name, ...setup)));
+    const { nodes, program, dir, journal } = this.#options;
+    const nodeProgram = this.#describeProgram((await explainNoSandbox()) === null);
+    const host = openLocalHost(dir, { journal });
+    const hosts = nodes.map(() => host);
+    try {
+      await Cluster.start({ nodes, dir, journal, network: "direct" }, hosts, nodeProgram, (cluster) => {
+        this.#cluster = cluster;
+      });
+    } catch (error) {
+      this.#disconnect();
+      // Without a sandbox, the operating system itself may refuse to execute the program.
+      const cause = error instanceof Error ? (error.cause ?? error) : null;
+      const isRefused = cause instanceof Error && "syscall" in cause && String(cause.syscall).startsWith("spawn");
+      throw isRefused ? new NodeFailure(startFailed(nodes[0]!, program.file, cause)) : error;
+    }
     this.#messageWatch = setInterval(() => this.#reportFlood(), 1000);
+  }
+
+  #describeProgram(hasSandbox: boolean): NodeProgram {
+    const { nodes, program, files, setup, faultKinds, dir, seed, observer } = this.#options;
+    return {
+      launch: ({ name }) => {
+        requireExecutable(name, program.file);
+        return {
+          command: program.file,
+          args: program.args,
+          env: { KVTEST_DATA: files.createDataDir(name) },
+          sandbox: hasSandbox ? { hostName: name } : undefined,
+          pipes: { hasStderr: observer.stderr !== undefined, open: (child) => this.#node(name).open(child) },
+        };
+      },
+      files,
+      readyBy: (spec) => this.#initialize(spec),
+      readyTimeoutMs: SETUP_TIMEOUT_MS,
+      isReady: ({ name }) => this.isResponding(name),
+      // Nodes may send messages to each other after the setup request, so all of them must be initialized before.
+      prepare: async () => {
+        if (setup !== null) await Promise.all(nodes.map((name) => this.#request(name, ...setup)));
+      },
+      afterEnd: (name, status) => this.#handleEnd(name, status),
+      openHardware: (spec, node) => openExternalHardware({ ...node, spec, config: HARDWARE, faultKinds, dir, seed }),
+      ports: async () => [],
+      framing: null,
+      leader: null,
+    };
   }
 
   /** Reports nodes that keep forwarding the same messages, once. */
@@ -171,26 +210,21 @@ export class MaelstromCluster implements TestCluster {
   }
 
   async isResponding(name: string): Promise<boolean> {
-    return this.#node(name).pid !== null && this.#initialized.has(name);
+    return this.#initialized.has(name);
   }
 
   /** Starts the nodes whose restart failed during the faults. */
   async restartNodes(): Promise<readonly string[]> {
-    const down = [...this.#nodes.values()].filter(({ name, pid }) => pid === null || !this.#initialized.has(name));
-    const failures = await Promise.all(
-      down.map(async (node) => {
-        await this.#stopNode(node, () => node.kill());
-        return this.#restartNode(node.name).then(
-          () => [],
-          (error: unknown) => {
-            if (error instanceof NodeFailure) this.#options.observer.problem(error.problem);
-            this.#reportExit(node.name, "starting", "no reply to init");
-            return [node.name];
-          },
-        );
+    const down: string[] = [];
+    const restarts = this.#cluster.nodes.map((node) =>
+      node.start().catch((error: unknown) => {
+        if (error instanceof NodeFailure) this.#options.observer.problem(error.problem);
+        this.#reportExit(node.name, "starting", "no reply to init");
+        down.push(node.name);
       }),
     );
-    return failures.flat();
+    await Promise.all(restarts);
+    return down;
   }
 
   #reportExit(node: string, state: RecordedExit["state"], status: string): void {
@@ -225,14 +259,29 @@ export class MaelstromCluster implements TestCluster {
 
   get system(): System {
     return {
-      targets: [...this.#nodes.values()].map((node) => ({
-        ...node.group,
-        ...this.#hardwareFaults(node),
-        kill: () => this.#stopNode(node, () => node.kill()),
-        terminate: () => this.#stopNode(node, () => node.terminate()),
-        start: () => this.#restartNode(node.name),
-      })),
+      targets: this.#cluster.system.targets.map((node) => this.#adaptTarget(node)),
       network: this.network.faults,
+    };
+  }
+
+  #adaptTarget(node: Target): Target {
+    const { name } = node;
+    return {
+      ...node,
+      // A node gets no more messages while it shuts down.
+      terminate: async () => {
+        this.network.detach(name);
+        await node.terminate?.();
+      },
+      // A node may exit when its disk fails. It is started again when the fault ends.
+      setDisk: async (failure) => {
+        if (failure !== null) this.#diskFaults.set(name, { hasExited: false });
+        await node.setDisk?.(failure);
+        if (failure !== null) return;
+        const hasExited = this.#diskFaults.get(name)?.hasExited === true;
+        this.#diskFaults.delete(name);
+        if (hasExited) await node.start?.();
+      },
     };
   }
 
@@ -246,112 +295,47 @@ export class MaelstromCluster implements TestCluster {
 
   /** Kills all nodes synchronously. For a second Ctrl-C and for crashes of kvtest. */
   killNow(): void {
-    this.#guardian.killAll();
+    this.#cluster.killNow();
   }
 
-  async stop(): Promise<void> {
+  stop(): Promise<void> {
+    this.#disconnect();
+    return this.#cluster.stop();
+  }
+
+  #disconnect(): void {
     this.#isStopping = true;
     clearInterval(this.#messageWatch ?? undefined);
     this.#closeClients();
     this.network.close();
-    await Promise.all([...this.#nodes.values()].map((node) => node.kill()));
-    await Promise.all([...this.#hardware.values()].map((host) => host.close()));
-    this.#options.files.close();
-    await this.#guardian.close();
   }
 
-  #createNode(name: string): NodeProcess {
-    const { dir, journal, observer } = this.#options;
-    const { stderr } = observer;
-    const node: NodeProcess = new NodeProcess({
-      name,
-      launch: () => this.#launchCommand(name),
+  #createStream(name: string): MessageStream {
+    return new MessageStream(name, {
       logFile: this.#logFile(name),
-      guardian: this.#guardian,
-      journal,
-      onLine: (line) => this.#handleLine(node, line),
-      ...(stderr === undefined ? {} : { onStderr: (text) => stderr(name, text) }),
-      onUnexpectedExit: (exit) => this.#handleExit(node, exit),
-      onEnd: (pid) => this.#hardware.get(name)?.processEnded(pid),
+      onLine: (line) => this.#handleLine(this.#node(name), line),
+      onStderr: (text) => this.#options.observer.stderr?.(name, text),
       onOverload: () => this.#fail(overloaded(name, PENDING_BYTES_MAX)),
       onEndlessLine: () => this.#fail(endlessLine(name, LINE_BYTES_MAX)),
     });
-    mkdirSync(join(dir, "data", name), { recursive: true });
-    return node;
-  }
-
-  #launchCommand(name: string): LaunchCommand {
-    const { program, files } = this.#options;
-    const launch = { command: program.file, args: program.args, env: { KVTEST_DATA: files.createDataDir(name) } };
-    return files.confine(name, this.#hardware.get(name)?.wrapLaunch(launch) ?? launch);
   }
 
   readonly #logFile = (name: string): string => join(this.#options.dir, "logs", `${name}.log`);
-  readonly #dataDir = (name: string): string => resolve(this.#options.dir, "data", name);
 
-  async #openHardware(): Promise<void> {
-    const { nodes, faultKinds, dir, seed, journal } = this.#options;
-    if (!HOST_FAULTS.some((kind) => faultKinds.has(kind))) return;
-    const { openExternalHardware } = await import("../cluster/external-hardware.js");
-    for (const [index, name] of nodes.entries()) {
-      const spec = { name, index, host: "", port: 0, dataDir: this.#dataDir(name), peers: [] };
-      const pid = (): number | null => this.#node(name).pid;
-      const processes = () => this.#node(name).group.processes();
-      const host = { pid, processes, ready: () => null, journal };
-      this.#hardware.set(name, await openExternalHardware({ ...host, spec, config: HARDWARE, faultKinds, dir, seed }));
-    }
-  }
-
-  #node(name: string): NodeProcess {
+  #node(name: string): MessageStream {
     const node = this.#nodes.get(name);
     if (node === undefined) throw new Error(`unknown node ${name}`);
     return node;
   }
 
-  async #startNode(name: string): Promise<void> {
-    const { program, nodes } = this.#options;
+  /** Connects a new process to the network, and sends it the first requests. @throws NodeFailure */
+  async #initialize({ name, isRestart }: NodeSpec): Promise<void> {
+    const { nodes, setup } = this.#options;
     const node = this.#node(name);
-    this.#initialized.delete(name);
-    try {
-      requireExecutable(program.file);
-      await node.start();
-    } catch (error) {
-      throw new NodeFailure(startFailed(name, program.file, error));
-    }
     this.network.attach(name, { kind: "node", connection: 0, receive: (message, id) => node.write(message, id) });
     await this.#request(name, { type: "init", node_id: name, node_ids: nodes }, replyShape("init_ok"));
     this.#initialized.add(name);
-    await this.#hardware.get(name)?.processReady?.();
-  }
-
-  async #restartNode(name: string): Promise<void> {
-    const { setup } = this.#options;
-    await this.#startNode(name);
-    if (setup !== null) await this.#request(name, ...setup);
-  }
-
-  async #stopNode(node: NodeProcess, stop: () => Promise<void>): Promise<void> {
-    this.network.detach(node.name);
-    await stop();
-    for (const client of this.#clients) client.nodeDied(node.name);
-  }
-
-  /** A node may exit when its disk fails. It is started again when the fault ends. */
-  #hardwareFaults({ name }: NodeProcess): HardwareFaults {
-    const faults = this.#hardware.get(name)?.faults ?? {};
-    const { setDisk } = faults;
-    if (setDisk === undefined) return faults;
-    return {
-      ...faults,
-      setDisk: async (failure) => {
-        if (failure !== null) this.#diskFaults.set(name, { hasExited: false });
-        await setDisk(failure);
-        if (failure !== null) return;
-        const hasExited = this.#diskFaults.get(name)?.hasExited === true;
-        this.#diskFaults.delete(name);
-        if (hasExited) await this.#restartNode(name);
-      },
-    };
+    if (isRestart === true && setup !== null) await this.#request(name, ...setup);
   }
 
   /** Sends a setup request. @throws NodeFailure */
@@ -378,7 +362,7 @@ export class MaelstromCluster implements TestCluster {
   }
 
   #addClient(
-    node: NodeProcess,
+    node: MessageStream,
     options: Pick<MaelstromClientOptions, "execute" | "isRead" | "timeoutMs" | "onMalformedReply">,
   ): MaelstromClient {
     const client = new MaelstromClient({
@@ -386,32 +370,35 @@ export class MaelstromCluster implements TestCluster {
       network: this.network,
       number: this.#clientCount++,
       node: node.name,
-      isNodeUp: () => node.pid !== null,
+      isNodeUp: () => this.#cluster.nodes.some(({ name, pid }) => name === node.name && pid !== null),
       onWarning: (what) => this.#options.observer.problem(acceptedWithWarning(node, what)),
     });
     this.#clients.add(client);
     return client;
   }
 
-  #handleLine(node: NodeProcess, line: string): void {
+  #handleLine(node: MessageStream, line: string): void {
     const parsed = parseLine(line);
     if (parsed.ok) this.network.send(parsed.message);
     else this.#options.observer.problem(invalidLine(node, line, parsed.problem));
   }
 
-  #handleExit(node: NodeProcess, exit: NodeExit): void {
-    const problem = unexpectedExit(node, this.#options.program.file, exit);
-    this.#exits.set(node.name, problem);
-    this.network.detach(node.name);
-    for (const client of this.#clients) client.nodeDied(node.name);
-    const diskFault = this.#diskFaults.get(node.name);
+  /** `status`: null if kvtest ended the node. */
+  #handleEnd(name: string, status: ExitStatus | null): void {
+    const wasInitialized = this.#initialized.delete(name);
+    this.network.detach(name);
+    for (const client of this.#clients) client.nodeDied(name);
+    if (status === null) return;
+    const problem = unexpectedExit(this.#node(name), this.#options.program.file, status);
+    this.#exits.set(name, problem);
+    const diskFault = this.#diskFaults.get(name);
     if (diskFault !== undefined) {
       diskFault.hasExited = true;
       return;
     }
-    // An exit during the start is reported by `start`.
-    if (this.#isStopping || !this.#initialized.has(node.name)) return;
-    this.#reportExit(node.name, "running", describeStatus(exit));
+    // An exit during the start is reported by `#request`.
+    if (this.#isStopping || !wasInitialized) return;
+    this.#reportExit(name, "running", describeStatus(status));
     this.#fail(problem);
   }
 
@@ -426,16 +413,17 @@ export class MaelstromCluster implements TestCluster {
   }
 }
 
-/** Faults that need more than signals and the simulated network. */
-const HOST_FAULTS: readonly FaultKind[] = ["clock", "disk", "damage", "wipe"];
-
-/** In a sandbox, these mistakes would only show as an exit code. @throws NodeJS.ErrnoException */
-function requireExecutable(file: string): void {
-  accessSync(file, constants.X_OK);
-  const start = Buffer.alloc(256);
-  const descriptor = openSync(file, "r");
-  readSync(descriptor, start);
-  closeSync(descriptor);
-  const interpreter = /^#![ \t]*([^ \t\n\0]+)/.exec(start.toString())?.[1];
-  if (interpreter !== undefined) accessSync(interpreter, constants.X_OK);
+/** In a sandbox, these mistakes would only show as an exit code. @throws NodeFailure */
+function requireExecutable(node: string, file: string): void {
+  try {
+    accessSync(file, constants.X_OK);
+    const start = Buffer.alloc(256);
+    const descriptor = openSync(file, "r");
+    readSync(descriptor, start);
+    closeSync(descriptor);
+    const interpreter = /^#![ \t]*([^ \t\n\0]+)/.exec(start.toString())?.[1];
+    if (interpreter !== undefined) accessSync(interpreter, constants.X_OK);
+  } catch (error) {
+    throw new NodeFailure(startFailed(node, file, error));
+  }
 }

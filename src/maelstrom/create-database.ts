@@ -123,7 +123,6 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
             observer: observer ?? { problem: (problem) => runObserver.warning(formatProblem(problem)) },
           });
           await cluster.start().catch(async (error: unknown) => {
-            await cluster.stop();
             throw error instanceof NodeFailure ? new NodeStartError(formatProblem(error.problem)) : error;
           });
           const { isRead, createExecutor, final } = workload;

@@ -3,7 +3,8 @@
 import { readFileSync } from "node:fs";
 import type { MalformedReply } from "./client.js";
 import { MESSAGE_EXAMPLE } from "./message.js";
-import type { NodeExit, NodeProcess } from "./node-process.js";
+import type { MessageStream } from "./message-stream.js";
+import type { ExitStatus } from "../cluster/local-host.js";
 import { errorMessage } from "../../checker/base/text.js";
 
 export interface NodeProblem {
@@ -49,17 +50,17 @@ export function formatProblem({ node, what, quotes, hint }: NodeProblem): string
 const truncateLine = (line: string): string =>
   line.length <= LINE_LENGTH_MAX ? line : `${line.slice(0, LINE_LENGTH_MAX)}...`;
 
-const quoteErrors = (node: NodeProcess): NodeProblem["quotes"][number] => [
+const quoteErrors = (node: MessageStream): NodeProblem["quotes"][number] => [
   "latest standard error",
   node.readRecentErrors(ERROR_LINES).filter((line) => line !== ""),
 ];
 
-const quoteOutput = (node: NodeProcess): NodeProblem["quotes"] => [
+const quoteOutput = (node: MessageStream): NodeProblem["quotes"] => [
   ["latest standard output", node.recentOutput],
   quoteErrors(node),
 ];
 
-export const invalidLine = (node: NodeProcess, line: string, problem: string): NodeProblem => ({
+export const invalidLine = (node: MessageStream, line: string, problem: string): NodeProblem => ({
   kind: "invalid-line",
   node: node.name,
   what: `wrote an invalid message to standard output: ${problem}`,
@@ -70,7 +71,7 @@ export const invalidLine = (node: NodeProcess, line: string, problem: string): N
   hint: "Standard output is for messages only. Print debug output to standard error.",
 });
 
-export const malformedReply = (node: NodeProcess, reply: MalformedReply): NodeProblem => ({
+export const malformedReply = (node: MessageStream, reply: MalformedReply): NodeProblem => ({
   kind: "malformed-reply",
   node: node.name,
   what: `sent a malformed reply: ${reply.problem}`,
@@ -84,7 +85,7 @@ export const malformedReply = (node: NodeProcess, reply: MalformedReply): NodePr
 });
 
 export const undeliverableMessage = (
-  node: NodeProcess,
+  node: MessageStream,
   text: string,
   field: string,
   nodes: readonly string[],
@@ -96,7 +97,7 @@ export const undeliverableMessage = (
   hint: `Known names: ${nodes.join(", ")}, clients that sent a request, lin-kv, seq-kv, lww-kv, lin-tso.`,
 });
 
-export const acceptedWithWarning = (node: NodeProcess, what: string): NodeProblem => ({
+export const acceptedWithWarning = (node: MessageStream, what: string): NodeProblem => ({
   kind: "warning",
   node: node.name,
   what,
@@ -105,7 +106,7 @@ export const acceptedWithWarning = (node: NodeProcess, what: string): NodeProble
 });
 
 /** `file`: the program of the node. */
-export const unexpectedExit = (node: NodeProcess, file: string, { code, signal }: NodeExit): NodeProblem => ({
+export const unexpectedExit = (node: MessageStream, file: string, { code, signal }: ExitStatus): NodeProblem => ({
   kind: "exit",
   node: node.name,
   what: signal === null ? `exited with code ${code}` : `was killed by ${signal}, which kvtest did not send`,
@@ -122,7 +123,7 @@ function findScriptProblem(file: string): string | null {
 }
 
 /** `error`: how the request failed. */
-export const requestFailed = (node: NodeProcess, request: string, error: string, timeoutMs: number): NodeProblem => ({
+export const requestFailed = (node: MessageStream, request: string, error: string, timeoutMs: number): NodeProblem => ({
   kind: "no-reply",
   node: node.name,
   what: error.startsWith("timeout")

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 
 /** Tests a node that handles each request with the code `reply`, which can use `src`, `body`, `write` and `ok`. */
-async function run(reply: string, { mode = 0o755, first = "#!/usr/bin/env node" } = {}) {
+async function run(reply: string, { mode = 0o755, first = "#!/usr/bin/env node", flags = "--time-limit 20" } = {}) {
   const dir = freshDir();
   const file = join(dir, "node.cjs");
   const program = `${first}
@@ -19,20 +19,7 @@ require("readline").createInterface({ input: process.stdin }).on("line", (line) 
 });
 `;
   writeFileSync(file, program, { mode });
-  const options = [
-    "-w",
-    "echo",
-    "--bin",
-    file,
-    "--node-count",
-    "1",
-    "--time-limit",
-    "20",
-    "--rate",
-    "50",
-    "--out",
-    dir,
-  ];
+  const options = ["-w", "echo", "--bin", file, "--node-count", "1", "--rate", "50", "--out", dir, ...flags.split(" ")];
   const startMs = performance.now();
   const { exitCode, stderr, stdout } = await kvtest(["maelstrom", "test", ...options, "--quiet"]);
   return { exitCode, stderr, stdout, tookMs: performance.now() - startMs };
@@ -64,6 +51,20 @@ test("an invalid line on standard output is shown, and the test continues", asyn
   expect(exitCode).toBe(0);
   expect(stderr).toMatch(/wrote an invalid message to standard output: not JSON/);
   expect(stderr).toMatch(/line:\n +got five/);
+});
+
+test("a node that does not start again after a kill fails the test, and is shown with its output", async () => {
+  const { exitCode, stderr, stdout } = await run(
+    `const mark = process.env.KVTEST_DATA + "/started";
+    if (body.type === "init" && require("fs").existsSync(mark)) throw new Error("second start");
+    require("fs").writeFileSync(mark, "");
+    ok({ echo: body.echo });`,
+    { flags: "--time-limit 3 --nemesis kill --nemesis-interval 1" },
+  );
+  expect(exitCode).toBe(1);
+  expect(stderr).toContain("n0 exited with code 1");
+  expect(stderr).toContain("Error: second start");
+  expect(stdout).toMatch(/invalid +survived/);
 });
 
 test("nodes that do not reply to init, or with a malformed reply, cannot be tested", async () => {
