@@ -55,7 +55,6 @@ export { nats } from "./database/known/nats.js";
 export { patroni } from "./database/known/patroni.js";
 export { postgres } from "./database/known/postgres.js";
 export { rabbitmq } from "./database/known/rabbitmq.js";
-export { zookeeper } from "./database/known/zookeeper.js";
 /** Generators of operations and their combinators, for workloads of your own. */
 export * as gen from "./workload/gen.js";
 export type { Op } from "./workload/generate-ops.js";

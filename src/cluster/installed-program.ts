@@ -26,7 +26,7 @@ export class ProgramError extends Error {}
 const VERSION_TIMEOUT_MS = 10_000;
 
 /** Folders outside of PATH in which packages of databases install programs. */
-const FOLDERS: readonly string[] = ["/usr/lib/rabbitmq/bin", "/usr/share/zookeeper/bin"];
+const FOLDERS: readonly string[] = ["/usr/lib/rabbitmq/bin"];
 /** Contains a folder for each version of PostgreSQL. */
 const POSTGRESQL = "/usr/lib/postgresql";
 

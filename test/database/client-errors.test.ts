@@ -56,7 +56,6 @@ const TEMPLATE = { read: PATH, write: PATH, cas: { path: "/{key}?from={from}", b
 const HTTP = { open: (at: Endpoint) => createHttpClient(TEMPLATE, at), server: fake.http, hasGreeting: false } as const;
 const ETCD = { open: openBuiltIn("etcd"), server: fake.http, hasGreeting: false } as const;
 const REDIS = { open: openBuiltIn("redis", { wait: "1" }), server: fake.redis };
-const ZOOKEEPER = { open: openBuiltIn("zookeeper"), server: fake.zookeeper };
 const POSTGRES = { open: openBuiltIn("postgres"), server: fake.postgres };
 const MYSQL = { open: openBuiltIn("mysql"), server: fake.mysql };
 const MONGODB = { open: openBuiltIn("mongodb"), server: fake.mongodb };
@@ -174,27 +173,6 @@ const SUBJECTS: readonly Subject[] = [
       ["a changed key", "EXEC", "*-1\r\n", "conflict"],
       ["an abort", "EXEC", "-EXECABORT no\r\n", "conflict"],
       ...REDIS_WAIT,
-    ],
-  },
-  {
-    ...ZOOKEEPER,
-    name: "a write to ZooKeeper",
-    operation: write,
-    rows: listErrors("marker", fake.zookeeperReply, { unknown: [-4, -7, -112] }),
-  },
-  {
-    ...ZOOKEEPER,
-    name: "a cas on ZooKeeper",
-    operation: cas,
-    rows: listErrors("marker", fake.zookeeperReply, { conflict: [-103], unknown: [-4, -7] }),
-  },
-  {
-    ...ZOOKEEPER,
-    name: "a transaction on ZooKeeper",
-    operation: assign,
-    rows: [
-      ["a changed key", "marker", fake.zookeeperAbort, "conflict"],
-      ["a reset during its reads", "/k", RESET, "unreachable"],
     ],
   },
   {

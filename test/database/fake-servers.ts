@@ -23,12 +23,6 @@ export const redis: FakeServer = (request) =>
     .map(([, command]) => `${Object.entries(REDIS_REPLIES).find(([name]) => name === command)?.[1] ?? "+OK"}\r\n`)
     .join("");
 
-/** The default body is that of a key with the value 1. */
-export const zookeeperReply = (code: number, body = `${int32BE(1)}1${zeros(68)}`): string =>
-  int32BE(16 + body.length) + zeros(12) + int32BE(code) + body;
-export const zookeeperAbort = zookeeperReply(0, int32BE(-1));
-export const zookeeper: FakeServer = (request) => request && zookeeperReply(0);
-
 const postgresMessage = (type: string, body: string): string => type + int32BE(4 + body.length) + body;
 const READY = postgresMessage("Z", "I");
 export const postgresError = (code: string): string => postgresMessage("E", `SERROR\0C${code}\0Mno\0\0`) + READY;

@@ -10,7 +10,6 @@ import { patroni } from "./patroni.js";
 import { postgres } from "./postgres.js";
 import { rabbitmq } from "./rabbitmq.js";
 import { redis, valkey } from "./redis.js";
-import { zookeeper } from "./zookeeper.js";
 
 const KNOWN = {
   etcd,
@@ -22,7 +21,6 @@ const KNOWN = {
   galera,
   mongodb,
   nats,
-  zookeeper,
   rabbitmq,
 };
 
