@@ -66,6 +66,11 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./doctor-command.js")).doctorCommand(),
   },
   {
+    name: "heal",
+    summary: "revert faults that a killed kvtest left behind",
+    load: async () => (await import("./heal-command.js")).healCommand(),
+  },
+  {
     name: "demo",
     summary: "show step by step how replication works and fails",
     load: async () => (await import("./demo-command.js")).demoCommand(),
@@ -78,22 +83,6 @@ export const COMMANDS: readonly CommandEntry[] = [
 ];
 
 export const COMMAND_GROUPS: readonly CommandGroup[] = [
-  {
-    name: "nemesis",
-    summary: "inject faults into any processes",
-    commands: [
-      {
-        name: "run",
-        summary: "inject faults into process groups for a while, then revert them",
-        load: async () => (await import("./nemesis-command.js")).nemesisCommand(),
-      },
-      {
-        name: "heal",
-        summary: "revert faults that a killed kvtest left behind",
-        load: async () => (await import("./heal-command.js")).healCommand(),
-      },
-    ],
-  },
   {
     name: "maelstrom",
     summary: "run nodes written for Maelstrom",

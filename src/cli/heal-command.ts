@@ -1,4 +1,4 @@
-/** `kvtest nemesis heal`: reverts the faults that a killed kvtest process left behind. */
+/** `kvtest heal`: reverts the faults that a killed kvtest process left behind. */
 
 import { requireHostNames } from "../config/placement.js";
 import { realpathSync, rmSync } from "node:fs";
@@ -23,7 +23,7 @@ interface Flags {
 /** The result for one journal. */
 interface Report {
   readonly journal: string;
-  /** The run directory; null: the faults were injected by `kvtest nemesis run`. */
+  /** The run directory; null: the journal is that of a remote host, or cannot be read. */
   readonly run: string | null;
   readonly done: readonly string[];
   /** What is still in effect. */
@@ -40,9 +40,9 @@ export function healCommand(): Command {
       "after",
       `
 Examples:
-  kvtest nemesis heal
-  kvtest nemesis heal runs/latest
-  kvtest nemesis heal --hosts db-1,db-2,db-3
+  kvtest heal
+  kvtest heal runs/latest
+  kvtest heal --hosts db-1,db-2,db-3
 
 Healing twice is harmless. Faults of a kvtest that still runs are left to it.
 Exit codes: 0 nothing is left, 254 a fault is still in effect, or invalid input`,

@@ -48,7 +48,7 @@ export interface ClusterOptions {
   readonly nodes: readonly string[];
   /** The nodes write to `data/` and `logs/` in this directory. */
   readonly dir: string;
-  /** Records the processes, so that `kvtest nemesis heal` can end them after a crash of kvtest. Default: not recorded. */
+  /** Records the processes, so that `kvtest heal` can end them after a crash of kvtest. Default: not recorded. */
   readonly journal?: UndoJournal;
   /** Whether the links record messages. They can do so only for protocols with a known framing. Default: false. */
   readonly recordMessages?: boolean;

@@ -1,5 +1,5 @@
 /**
- * The undo journals of this user. `kvtest nemesis heal` kills processes and writes files according to them, so they are kept in a
+ * The undo journals of this user. `kvtest heal` kills processes and writes files according to them, so they are kept in a
  * directory that only this user can write to, and never in a run directory, which may come from somebody else.
  */
 
@@ -30,7 +30,7 @@ function isOfRun(file: string, run: string): boolean {
   try {
     return readUndoJournal(file).run === run;
   } catch {
-    // Not a journal. `kvtest nemesis heal` without a run reports it.
+    // Not a journal. `kvtest heal` without a run reports it.
     return false;
   }
 }
@@ -43,14 +43,14 @@ export interface JournalFile {
 
 let created = 0;
 
-/** `run`: the directory of the run whose faults are recorded; null: none. @throws if the directory is not private */
-export async function createJournal(run: string | null): Promise<JournalFile> {
+/** `run`: the directory of the run whose faults are recorded. @throws if the directory is not private */
+export async function createJournal(run: string): Promise<JournalFile> {
   const folder = journalFolder();
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   if (!isPrivate(folder))
     throw new Error(`${folder} can be changed by other users, so nothing is written there; remove it`);
   const file = join(folder, `${process.pid}-${Date.now()}-${++created}.jsonl`);
-  const journal = await openUndoJournal(file, run === null ? {} : { run: resolve(run) });
+  const journal = await openUndoJournal(file, { run: resolve(run) });
   return {
     journal,
     close: () => {

@@ -50,7 +50,7 @@ async function optionsOf(...args: readonly string[]): Promise<readonly string[]>
 test("an unknown command or option exits with 254 and suggests the right one", async () => {
   const option = await kvtestHere(["run", "--replicaton-delay", "3"]);
   expect([option.exitCode, option.stderr]).toEqual([254, expect.stringContaining("Did you mean --replication-delay?")]);
-  const command = await kvtestHere(["nemesis", "heel"]);
+  const command = await kvtestHere(["heel"]);
   expect([command.exitCode, command.stderr]).toEqual([254, expect.stringContaining("Did you mean heal?")]);
 });
 
@@ -70,7 +70,7 @@ test("--version and --help load no command", async () => {
 
 const dataUrl = (code: string): string => `data:text/javascript,${encodeURIComponent(code)}`;
 
-test("kvtest nemesis run --faults with a kind points to --nemesis", async () => {
-  const { exitCode, stderr } = await kvtestHere("nemesis run --pgid 1 --faults pause".split(" "));
+test("--faults with a kind points to --nemesis", async () => {
+  const { exitCode, stderr } = await kvtestHere("run --faults pause".split(" "));
   expect([exitCode, stderr]).toEqual([254, expect.stringContaining("--nemesis pause")]);
 });

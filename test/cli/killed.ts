@@ -1,4 +1,4 @@
-/** Kills kvtest with SIGKILL during a random schedule, and lists what is left after `kvtest nemesis heal`. */
+/** Kills kvtest with SIGKILL during a random schedule, and lists what is left after `kvtest heal`. */
 
 import { spawn } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -14,7 +14,7 @@ const FIRST_FAULT_MS = 120_000;
 export interface KilledResult {
   /** Kinds of the undo entries that were open in the journal when kvtest was killed. */
   readonly open: readonly string[];
-  /** Processes, mounts and other resources left after `kvtest nemesis heal`. */
+  /** Processes, mounts and other resources left after `kvtest heal`. */
   readonly traces: readonly string[];
   /** Entries that a second heal still reverted or could not revert. */
   readonly again: readonly string[];
@@ -26,57 +26,6 @@ function findResources(pid: number): readonly string[] {
   const namespaces = existsSync("/run/netns") ? readdirSync("/run/netns") : [];
   const interfaces = readFileSync("/proc/net/dev", "utf8").split("\n");
   return [...mounts, ...namespaces, ...interfaces].filter((line) => new RegExp(`kvt(est)?-?${pid}\\b`).test(line));
-}
-
-/** Kills `kvtest nemesis run` while it pauses, throttles and kills three external programs. */
-export async function killNemesis(seed: number, n: number): Promise<KilledResult> {
-  const pick = (label: string): number => draw(seed, n, label);
-  const mark = `300${String(n).padStart(4, "0")}${seed % 1000}`;
-  const children = [0, 1, 2].map(() => spawn("sleep", [mark], { detached: true, stdio: "ignore" }));
-  const groups = children.map(({ pid }) => pid ?? 0);
-  const kinds = ["pause", "starve", "kill", "crash-loop"].filter((kind) => kind === "pause" || pick(kind) < 0.6);
-  const what = [
-    "nemesis",
-    "run",
-    "--pgid",
-    groups.join(","),
-    "--start",
-    `exec sleep ${mark}`,
-    "--nemesis",
-    kinds.join(","),
-  ];
-  const when = ["--for", "8s", "--nemesis-interval", "1s", "--schedule", "mix", "--seed", String(n), "--json"];
-  const how = ["--set", "flap.rate=0.5"];
-  const nemesis = spawn(process.execPath, [program, ...what, ...when, ...how], {
-    stdio: "pipe",
-  });
-  const pid = nemesis.pid ?? 0;
-  try {
-    // In every other round, a process is paused or throttled at the time of the kill.
-    const begins = n % 2 === 0 ? /"f":"(pause|starve)","phase":"begin"/ : /"phase":"begin"/;
-    let output = "";
-    for (const stream of [nemesis.stdout, nemesis.stderr])
-      stream.on("data", (bytes: Buffer) => {
-        output += bytes.toString();
-      });
-    await until(
-      `round ${n}, ${kinds.join(",")}: a fault begins`,
-      () => (nemesis.exitCode === null ? output : `${output} exit ${nemesis.exitCode}`),
-      (text) => begins.test(text) || / exit \d/.test(text),
-      FIRST_FAULT_MS,
-    );
-    await sleep(pick("kill after") * (n % 2 === 0 ? 200 : 1500));
-    nemesis.kill("SIGKILL");
-    const open = openEntries(pid);
-    await kvtest(["nemesis", "heal"]);
-    const { stdout } = await kvtest(["nemesis", "heal", "--json"]);
-    // Only stopped programs count: a program restarted just before the kill keeps running.
-    const stopped = listProcesses(`sleep ${mark}`).filter((line) => /^\s*\d+\s+T/.test(line));
-    return { open, traces: [...stopped, ...findResources(pid)], again: healedEntries(stdout, String(pid)) };
-  } finally {
-    nemesis.kill("SIGKILL");
-    for (const line of listProcesses(`sleep ${mark}`)) tryKill(Number(line.trim().split(/\s+/)[0]));
-  }
 }
 
 /** Kills `kvtest run`. In half of the rounds, its guardian, which would kill the nodes, is killed first. */
@@ -120,8 +69,8 @@ export async function killRun(seed: number, n: number): Promise<KilledResult> {
     harness.kill("SIGKILL");
     const run = join(out, readdirSync(out).find((name) => !["latest", "index.html"].includes(name)) ?? "");
     const open = openEntries(harness.pid ?? 0);
-    await kvtest(["nemesis", "heal", run]);
-    const { stdout } = await kvtest(["nemesis", "heal", run, "--json"]);
+    await kvtest(["heal", run]);
+    const { stdout } = await kvtest(["heal", run, "--json"]);
     await until(
       "no process is left",
       () => listProcesses(out),

@@ -15,7 +15,7 @@ test("heal ignores journals in run directories, which are untrusted", async () =
     { n: 1, begun: undo },
   ];
   writeFileSync(join(run, "undo.jsonl"), lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
-  expect(await kvtestHere(["nemesis", "heal", run])).toMatchObject({
+  expect(await kvtestHere(["heal", run])).toMatchObject({
     exitCode: 0,
     stdout: "nothing is left to revert",
   });

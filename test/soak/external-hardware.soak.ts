@@ -171,7 +171,7 @@ test.skipIf(noCalls || noClock)(
       () => listProcesses(dir),
       (lines) => lines.length === 0,
     );
-    const healed = await kvtest(["nemesis", "heal", join("runs", name)], dir);
+    const healed = await kvtest(["heal", join("runs", name)], dir);
     expect(healed.exitCode, healed.stdout + healed.stderr).toBe(0);
     expect(findSharedMemory(pids)).toEqual([]);
   },

@@ -1,10 +1,10 @@
-/** Kills kvtest with SIGKILL during 200 random schedules. `kvtest nemesis heal` must revert everything. */
+/** Kills kvtest with SIGKILL during 50 random schedules. `kvtest heal` must revert everything. */
 
 import { expect, test } from "vitest";
-import { type KilledResult, killNemesis, killRun } from "../cli/killed.js";
+import { type KilledResult, killRun } from "../cli/killed.js";
 
 const SEED = Number(process.env["SEED"] ?? Math.floor(Math.random() * 1e6));
-const ROUNDS = Number(process.env["ROUNDS"] ?? 200);
+const ROUNDS = Number(process.env["ROUNDS"] ?? 50);
 
 async function repeat(count: number, run: (seed: number, n: number) => Promise<KilledResult>): Promise<void> {
   console.log(`SEED=${SEED}`);
@@ -20,10 +20,6 @@ async function repeat(count: number, run: (seed: number, n: number) => Promise<K
   expect(idle).toBeLessThan(count / 2);
 }
 
-test("heal reverts the faults of kvtest nemesis run", async () => {
-  await repeat(Math.round(0.75 * ROUNDS), killNemesis);
-});
-
 test("heal reverts the faults of kvtest run, with or without its guardian", async () => {
-  await repeat(Math.round(0.25 * ROUNDS), killRun);
+  await repeat(ROUNDS, killRun);
 });
