@@ -130,8 +130,10 @@ test.runIf(HAS_NAMESPACES)("the ports that the nodes listen on are adopted", asy
 test("a router in front of the nodes gets all clients", async () => {
   const dir = copyStore();
   copyFileSync(join(repoRoot, "test/setup/router.mjs"), join(dir, "router.mjs"));
+  const write = `curl localhost/set -d '{"key":"a","value":"b"}'`;
+  const requests = ["--write", write, "--read", "curl localhost/get?key=a"];
   const router = ["--router", "node router.mjs {port} {nodes...}", "--peer", "{host}:{port}"];
-  const init = await kvtest(["init", "--start", FIRST, "--nodes", "1", ...router], dir);
+  const init = await kvtest(["init", "--start", FIRST, "--nodes", "1", ...router, ...requests], dir);
   expect([init.exitCode, init.stdout], init.stderr).toEqual([0, expect.stringContaining("will read at router,")]);
   const run = await repeatUntil(isDecided, async () => kvtest(["run", "--time-limit", "1", "--json"], dir), 1);
   expect([run.exitCode, run.stdout], run.stderr).toEqual([0, expect.stringContaining("router (reads and writes)")]);
