@@ -6,6 +6,7 @@
  */
 
 import type { FaultDefinition } from "./fault-definition.js";
+import { FAULT_KINDS, type FaultKind } from "./fault-kinds.js";
 import { CLOCK } from "./faults/clock.js";
 import { CUSTOM } from "./faults/custom.js";
 import { DAMAGE, WIPE } from "./faults/damage.js";
@@ -24,8 +25,9 @@ import type { Param, Values } from "./schedule/fault-params.js";
 import { listCutLinks } from "./schedule/grudge.js";
 import { isClient } from "./system.js";
 
-/** Faults that begin at the same time are numbered in this order. */
-const BUILT_IN = {
+export { BUILT_IN_KINDS, type BuiltInKind, FAULT_KINDS, type FaultKind } from "./fault-kinds.js";
+
+const DEFINITIONS = {
   partition: PARTITION,
   kill: KILL,
   pause: PAUSE,
@@ -43,20 +45,8 @@ const BUILT_IN = {
   add: ADD,
   promote: PROMOTE,
   maintenance: MAINTENANCE,
-};
-
-const DEFINITIONS = { ...BUILT_IN, custom: CUSTOM };
-
-/** A kind of fault that users need not write. */
-export type BuiltInKind = keyof typeof BUILT_IN;
-
-export const BUILT_IN_KINDS = Object.keys(BUILT_IN) as readonly BuiltInKind[]; // the keys of a table with every such kind
-
-/** One of `FAULT_KINDS`. */
-export type FaultKind = keyof typeof DEFINITIONS;
-
-/** All kinds of faults. */
-export const FAULT_KINDS = Object.keys(DEFINITIONS) as [FaultKind, ...FaultKind[]]; // the keys of a table with every kind
+  custom: CUSTOM,
+} satisfies { readonly [kind in FaultKind]: object };
 
 export const definitionOf = (kind: FaultKind): FaultDefinition => DEFINITIONS[kind];
 

@@ -4,7 +4,7 @@ import { CONSISTENCY_NAMES, parseConsistencyName } from "../../checker/consisten
 import { levelNamed } from "../../checker/isolation/levels.js";
 import { CLAIM_NAMES, type ClaimName } from "../../checker/judge.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
-import { FAULT_KINDS } from "../../nemesis/fault.js";
+import { FAULT_KINDS } from "../../nemesis/fault-kinds.js";
 
 const COMPARISONS = ["<=", ">=", "<", ">", "="] as const;
 

@@ -1,0 +1,31 @@
+/** The names of the kinds of faults. They have a file of their own, so that `kvtest check` can use them without loading any fault. */
+
+/** Faults that begin at the same time are numbered in this order. */
+export const BUILT_IN_KINDS = [
+  "partition",
+  "kill",
+  "pause",
+  "delay",
+  "bandwidth",
+  "packet",
+  "crash-loop",
+  "rolling",
+  "starve",
+  "clock",
+  "disk",
+  "damage",
+  "wipe",
+  "remove",
+  "add",
+  "promote",
+  "maintenance",
+] as const;
+
+/** A kind of fault that users need not write. */
+export type BuiltInKind = (typeof BUILT_IN_KINDS)[number];
+
+/** All kinds of faults. */
+export const FAULT_KINDS = [...BUILT_IN_KINDS, "custom"] as const;
+
+/** One of `FAULT_KINDS`. */
+export type FaultKind = (typeof FAULT_KINDS)[number];
