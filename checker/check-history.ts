@@ -4,11 +4,12 @@
  */
 
 import { type Doubt, NAMED_LOCKS } from "./history/doubts.js";
-import { doubtInitial, type Initial, withInitial } from "./history/initial.js";
+import { doubtInitial, findInitialRows, type Initial, withInitial } from "./history/initial.js";
 import type { History } from "./history/operation.js";
 import { columnsOf, withChanges } from "./history/operation-columns.js";
 import { type Problem, type ReadHistory, readHistory, type ReadOptions } from "./history/reader.js";
 import { suggestModel } from "./history/suggest-model.js";
+import { transactionsOf } from "./history/transactions.js";
 import { judgeHistory, type JudgeOptions, type RunVerdict } from "./judge.js";
 import type { Verdict } from "./verdict.js";
 import { chooseWorkload, type WorkloadChoice } from "./workload/detect.js";
@@ -66,10 +67,25 @@ export function loadHistory(
 }
 
 /** The operations that the options select, with their initial values. */
-export function selectOperations(history: History, { keys, initial }: CheckOptions): History {
+export function selectOperations(history: History, options: CheckOptions): History {
+  const { keys } = options;
+  const init = separateInit(history, options);
+  const rest = init?.rest ?? history;
   const selected =
-    keys === undefined ? history : withChanges(history, ({ key }) => (key !== null && keys.includes(key) ? {} : null));
+    keys === undefined ? rest : withChanges(rest, ({ key }) => (key !== null && keys.includes(key) ? {} : null));
+  const initial = options.initial ?? init?.initial;
   return initial === undefined ? selected : withInitial(selected, initial);
+}
+
+/** The rows of a first operation `init`, and the history to check with them. null unless the objects are rows with values. */
+function separateInit(history: History, { model }: CheckOptions): { initial: Initial; rest: History } | null {
+  const values = typeof model === "object" ? null : findInitialRows(columnsOf(history));
+  if (values === null) return null;
+  const initial = { kind: "by key", values } as const;
+  if (transactionsOf(history)?.workload === "rw-register") return { initial, rest: history };
+  const rest = withChanges(history, (_, row) => (row === 0 ? null : {}));
+  const hasRows = ["register", "cas-register", "kv"].includes(suggestModel(rest) ?? "");
+  return hasRows && rest.operations.every(({ f, key }) => key !== null || f === "scan") ? { initial, rest } : null;
 }
 
 /**
@@ -114,25 +130,27 @@ export function checkHistory(
     return { history, verdict, notes: [] };
   };
   const first = judge(read.history);
-  const isEmptyAtFirst =
-    options.initial !== undefined || read.test.startsEmpty === true || typeof options.model === "object";
+  const hasInit = options.initial === undefined && separateInit(read.history, options) !== null;
+  const isStartKnown =
+    hasInit || options.initial !== undefined || read.test.startsEmpty === true || typeof options.model === "object";
   const doubts = [
     ...read.doubts,
     ...(options.model === undefined && read.doubts.length > 0 ? [NAMED_LOCKS] : []),
-    ...(isEmptyAtFirst ? [] : [doubtInitial(proofOf(first.verdict))]),
+    ...(isStartKnown ? [] : [doubtInitial(proofOf(first.verdict))]),
   ];
   const resolve = { invalid: confirmViolation, valid: confirmValid, unknown: () => first }[first.verdict.status];
   const judged = resolve(first, { history: read.history, doubts, judge });
   const { model = "auto" } = options;
   const builtIn =
-    workload !== null || typeof model === "object" ? null : model === "auto" ? suggestModel(read.history) : model;
+    workload !== null || typeof model === "object" ? null : model === "auto" ? suggestModel(first.history) : model;
   for (const doubt of judged.verdict.status === "unknown" ? [] : doubts) {
     const because = doubt.affects?.(proofOf(judged.verdict), builtIn) ?? null;
     if (because !== null) throw new HistoryError([{ line: 0, message: because }]);
   }
   const isDetected = workload === null && options.workload?.name === undefined && options.model === undefined;
   const { history, verdict, notes } = isDetected && options.claims === undefined ? allowLag(judged, read) : judged;
-  return { history, workload, verdict, notes: [...read.notes, ...notes] };
+  const assumed = hasInit ? ["the first operation, init, gives the initial rows"] : [];
+  return { history, workload, verdict, notes: [...read.notes, ...assumed, ...notes] };
 }
 
 type Judged = Omit<CheckedHistory, "workload">;

@@ -26,12 +26,13 @@ export function createKeyChecks(model: Model<unknown>, history: History, initial
     const held = name === undefined ? undefined : (given ?? columnsOf(history).initial.get(key));
     return name === undefined || held === undefined ? model : createModel(name, held);
   };
+  const rows = [...columnsOf(history).initial.keys()].filter((key) => key !== null);
   const splitObject = () => splitIntoParts(model, effective(history, model));
   if (!isRegisterModel(model)) {
     return splitObject().map(({ key, operations }) => {
       // The state of the key-value model is JSON.
       if (name === "kv" && operations.some(isScan))
-        return new ObjectKey(createScannedKv(operations, modelOf as (key: string) => Model), key, operations);
+        return new ObjectKey(createScannedKv(operations, modelOf as (key: string) => Model, rows), key, operations);
       const own = modelOf(key);
       return (name === "kv" ? checkAsRegister(own, operations) : null) ?? new ObjectKey(own, key, operations);
     });

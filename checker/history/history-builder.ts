@@ -13,6 +13,7 @@ import { describeOtherSteps } from "./transaction-columns.js";
 import { takeChosenValue } from "./chosen-values.js";
 import { CodeNumbers, Keys } from "./elements.js";
 import { Ints } from "./growable.js";
+import { findInitialRows } from "./initial.js";
 import type { MicroOperations } from "./micro-operations.js";
 import { type NemesisEvent, faultsOf, runEventsOf } from "./nemesis-events.js";
 import { FAIL, INFO, NO_KEY, OK, OperationTable } from "./operation-columns.js";
@@ -183,7 +184,7 @@ export class HistoryBuilder {
         );
       return;
     }
-    if (record.isTransaction && type !== INVOKE && !this.#hasInvocations) {
+    if (type !== INVOKE && !this.#hasInvocations && (record.isTransaction || this.#isFirstInit(record))) {
       this.#onlyCompleted(record, event);
       return;
     }
@@ -191,6 +192,10 @@ export class HistoryBuilder {
     if (slot === -1) return;
     if (type === INVOKE) this.#invoke(record, event, slot);
     else this.#complete(record, event, slot);
+  }
+
+  #isFirstInit({ f }: HistoryRecord): boolean {
+    return this.table.count === 0 && f !== ABSENT && this.#values.text(f) === "init";
   }
 
   #keepUnused({ unused, type }: HistoryRecord, event: number): void {
@@ -265,7 +270,8 @@ export class HistoryBuilder {
   /** Other operations in a history of transactions are skipped, unless the history was declared as one. */
   #checkOthers(): void {
     const { transaction, count, value, type, invoked, f, names, lines } = this.table;
-    for (let row = 0; row < count; row++) {
+    const hasInit = this.#transactions.workload !== "list-append" && findInitialRows(this.table.columns()) !== null;
+    for (let row = hasInit ? 1 : 0; row < count; row++) {
       if (row < transaction.length && transaction.buffer[row] !== -1) continue;
       const name = names.names[f[row]!]!;
       // Operations on keys may contradict the transactions, and any other may add rows. An empty list may be a transaction.
@@ -433,7 +439,7 @@ export class HistoryBuilder {
     return UNNUMBERED + this.#unnumbered.length - 1;
   }
 
-  /** A transaction without an invocation. It may have begun at any time since the previous one of its client. */
+  /** A transaction or an init without an invocation. It may have begun at any time since the previous one of its client. */
   #onlyCompleted(record: HistoryRecord, event: number): void {
     const slot = record.process === ABSENT ? -1 : this.#slot(record);
     const process = slot === -1 ? this.#newNumber(null) : this.#numbers.buffer[slot]!;
@@ -441,8 +447,10 @@ export class HistoryBuilder {
     this.table.completed[row] = event;
     this.table.completedTime[row] = this.#time;
     this.table.type[row] = record.type === OK_WORD ? OK : record.type === FAIL_WORD ? FAIL : INFO;
-    this.#addTransaction(record, row);
-    this.#completions++;
+    if (record.isTransaction) {
+      this.#addTransaction(record, row);
+      this.#completions++;
+    } else if (record.value !== ABSENT) this.table.value[row] = this.table.result[row] = record.value;
   }
 
   #invoke(record: HistoryRecord, event: number, slot: number): void {

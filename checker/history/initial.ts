@@ -1,11 +1,12 @@
 /** Initial values of registers other than null. */
 
+import { isObject, type JsonObject } from "../base/json.js";
 import { nameKey } from "../model/predicate.js";
 import type { Json } from "./event.js";
 import type { History } from "./operation.js";
 import { canonical } from "./canonical.js";
 import type { Doubt } from "./doubts.js";
-import { columnsOf, FAIL, historyOf, NEVER, NO_KEY, OK } from "./operation-columns.js";
+import { columnsOf, FAIL, historyOf, NEVER, NO_KEY, OK, type OperationColumns } from "./operation-columns.js";
 import { answerOf } from "../model/signatures.js";
 import { transactionsOf } from "./transactions.js";
 import { NULL } from "./values.js";
@@ -30,6 +31,18 @@ export function parseInitial(text: string): Initial {
   }
 }
 
+/**
+ * The rows of a first operation `init`, as in Elle's predicate tests: it has the values by key, and succeeded before any other
+ * operation began. All other keys are missing at first. null if there is no such operation.
+ */
+export function findInitialRows(columns: OperationColumns): JsonObject | null {
+  const { count, names, f, key, type, value, result, values, invoked, completed } = columns;
+  if (count === 0 || names[f[0]!] !== "init" || key[0] !== NO_KEY || type[0] !== OK) return null;
+  if (count > 1 && invoked[1]! < completed[0]!) return null;
+  const rows = values.value(value[0] === NULL ? result[0]! : value[0]!);
+  return isObject(rows) ? rows : null;
+}
+
 /** The same history with other initial values. */
 export function withInitial(history: History, initial: Initial): History {
   const columns = columnsOf(history);
@@ -49,15 +62,18 @@ function initialValues(
 ): ReadonlyMap<string | null, Json> {
   if (initial.kind === "observed") return observe();
   if (initial.kind === "value") return new Map([null, ...keys].map((key) => [key, initial.value]));
-  return new Map(keys.filter((key) => Object.hasOwn(initial.values, key)).map((key) => [key, initial.values[key]!]));
+  return new Map(Object.entries(initial.values));
 }
 
 /** The same transactions, in which a read of the initial value returns nothing. */
 function readingNothing(history: TxnHistory, initial: Initial): TxnHistory {
-  const { mopKind, mopTarget, elementKey, keys } = history;
+  const { txnType, mopKind, mopKey, mopTarget, elements, elementKey, keys } = history;
   const isWritten = findWritten(history);
   const names = Array.from({ length: keys }, (_, key) => nameKey(history.keyName(key)));
   const values = initialValues(initial, names, () => findUnwritten(history));
+  // A read by predicate must also return the rows that no transaction names.
+  const named = new Set(names);
+  for (const name of values.keys()) if (name !== null && !named.has(name)) names.push(name);
   const isInitial = Array.from(elementKey, (key, element) => {
     const value = values.get(names[key]!);
     return value !== undefined && canonical(value) === canonical(history.elementValue(element));
@@ -69,9 +85,29 @@ function readingNothing(history: TxnHistory, initial: Initial): TxnHistory {
     ),
   );
   const isNothing = (element: number): boolean => isInitial[element] === true && !ambiguous.has(elementKey[element]!);
+  // Where a key has an initial value and is never deleted, a read that found nothing returned what nobody wrote.
+  const deleted = new Set(
+    elementKey.filter((_, element) => isWritten[element] === 1 && history.elementValue(element) === null),
+  );
+  const missing: number[] = [];
+  const translateRead = (target: number, key: number): number => {
+    if (target !== NOTHING) return isNothing(target) ? NOTHING : target;
+    const mayBeMissing = (values.get(names[key]!) ?? null) === null || deleted.has(key) || history.predicates.has(key);
+    return mayBeMissing ? NOTHING : elements + missing.push(key) - 1;
+  };
+  const targets = mopTarget.slice();
+  for (const [txn, start] of history.mopStart.entries()) {
+    for (let mop = start; txnType[txn] === OK && mop < start + history.mopCount[txn]!; mop++)
+      if (mopKind[mop] === READ) targets[mop] = translateRead(mopTarget[mop]!, mopKey[mop]!);
+  }
   return {
     ...history,
-    mopTarget: mopTarget.map((target, mop) => (mopKind[mop] === READ && isNothing(target) ? NOTHING : target)),
+    elements: elements + missing.length,
+    elementKey: Int32Array.from([...elementKey, ...missing]),
+    elementValue: (element) => (element < elements ? history.elementValue(element) : null),
+    keys: names.length,
+    keyName: (key) => (key < keys ? history.keyName(key) : names[key]!),
+    mopTarget: targets,
     initialValue: (key) => values.get(names[key]!) ?? null,
     hasRepeats: history.hasRepeats || ambiguous.size > 0,
   };

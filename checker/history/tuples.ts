@@ -8,6 +8,7 @@
 import { returnsValue, signatureOf } from "../model/signatures.js";
 import { takeChosenValue } from "./chosen-values.js";
 import type { Problems } from "./history-builder.js";
+import { findInitialRows } from "./initial.js";
 import { FAIL, OK, type OperationTable } from "./operation-columns.js";
 import { NULL } from "./values.js";
 
@@ -36,7 +37,7 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
   });
   if (shown === -1) return;
   const lineOf = (row: number): number => lines.buffer[invoked[row]!] ?? 0;
-  for (let row = 0; row < count; row++) {
+  for (let row = findInitialRows(table.columns()) === null ? 0 : 1; row < count; row++) {
     if (takesRange[f[row]!] === true) continue;
     const [argument, answer] = [value[row]!, result[row]!];
     // Some clients choose the key of a read when they execute it.

@@ -31,11 +31,15 @@ export function partitionByScans(operations: readonly Operation[]): (op: Operati
   return (op) => (!isScan(op) && free.has(op.key!) ? op.key : null);
 }
 
-/** `modelOf`: the model of one key, with its initial value. */
-export function createScannedKv(operations: readonly Operation[], modelOf: (key: string) => Model): Model<State> {
+/** `modelOf`: the model of one key, with its initial value. `rows`: keys with an initial value, which no operation may name. */
+export function createScannedKv(
+  operations: readonly Operation[],
+  modelOf: (key: string) => Model,
+  rows: readonly string[],
+): Model<State> {
   const elements = (op: Operation): readonly string[] => (isScan(op) ? rowsOf(op).map(([key]) => key) : [op.key!]);
   const kv = modelOf("");
-  const init = toState([...new Set(operations.flatMap(elements))].map((key) => [key, modelOf(key).init]));
+  const init = toState([...new Set([...rows, ...operations.flatMap(elements)])].map((key) => [key, modelOf(key).init]));
   const restrict = (op: Operation, kept: ReadonlySet<string>): Operation | null => {
     if (!isScan(op)) return kept.has(op.key!) ? op : null;
     const rows = rowsOf(op).filter(([key]) => kept.has(key));

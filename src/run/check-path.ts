@@ -98,7 +98,7 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
     };
   }
   const { workload, consistency, claims: expected, limits } = subjectIn(read, options, flags);
-  const selection = { keys: keys ?? undefined, initial: options.initial ?? undefined };
+  const selection = { keys: keys ?? undefined, initial: options.initial ?? undefined, model: search.model };
   if (keys !== null) onlyKeys(read.history, keys);
   const claims = expected ?? (run?.config.workload.check === null ? undefined : run?.config.claims);
   const decided: { readonly [checker: string]: Verdict<unknown> } =

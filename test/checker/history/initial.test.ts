@@ -1,4 +1,5 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
+import { checkHistory, type CheckOptions } from "../../../checker/check-history.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { Json } from "../../../checker/history/event.js";
 import { type Initial, observedInitial, withInitial } from "../../../checker/history/initial.js";
@@ -6,6 +7,7 @@ import { historyOfPicture } from "../../../checker/history/picture.js";
 import { readHistory } from "../../../checker/history/reader.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
 import { checkWorkload } from "../../../checker/workload/workload.js";
+import { events, inTurn } from "./in-turn.js";
 
 /** The initial value of x is 5, that of y is null. */
 const history = historyOfPicture(`
@@ -69,4 +71,36 @@ test("reads of the initial value by transactions precede all writes of the key",
     // The second transaction may have read the initial value or the write.
     expect(check(["[[:w x 0]]", ...before], initial)).toBe("valid");
   }
+});
+
+describe("a first operation init gives the initial rows", () => {
+  const judge = (text: string, options: CheckOptions = {}) =>
+    checkHistory(text, { allowVacuous: true, ...options }).verdict.status;
+  const serializable = { workload: { consistency: ["serializable"] } };
+
+  test.each([
+    ["txn [[:rp [:= 0] nil] [:w :x 1]] -> [[:rp [:= 0] {:x 0 :y 0}] [:w :x 1]]", "valid"],
+    ["txn [[:rp [:= 0] nil] [:w :x 1]] -> [[:rp [:= 0] {:x 0}] [:w :x 1]]", "invalid"],
+    ["txn [[:rp true nil]] -> [[:rp true {}]]", "invalid"],
+    ["txn [[:r :x nil] [:r :z nil]] -> [[:r :x 0] [:r :z nil]]", "valid"],
+    ["txn [[:r :x nil]] -> [[:r :x nil]]", "invalid"],
+    ["txn [[:r :z nil]] -> [[:r :z 0]]", "invalid"],
+    ["txn [[:delete :x] [:rp true nil]] -> [[:delete :x] [:rp true {:y 0}]]", "valid"],
+  ])("%s is %s, even if the order of transactions is free", (txn, status) => {
+    expect(judge(inTurn("init {:x 0 :y 0}", txn), serializable)).toBe(status);
+    expect(judge(`${events("9 ok init {:x 0 :y 0}")}\n${inTurn(txn)}`, serializable)).toBe(status);
+  });
+
+  test("of a key-value store", () => {
+    const after = (scanned: string) => judge(inTurn("init {:a 1 :b 2}", "put [:a 3]", `scan [nil nil] -> ${scanned}`));
+    expect([after("{:a 3 :b 2}"), after("{:a 3}"), after("{:a 1 :b 2}")]).toEqual(["valid", "invalid", "invalid"]);
+    expect(judge(inTurn("init {:a 1}", "read [:a nil] -> [:a 1]"))).toBe("valid");
+    expect(judge(inTurn("init {:a 1}", "read [:a nil] -> [:a nil]"))).toBe("invalid");
+  });
+
+  test("but a later one is refused", () => {
+    expect(() => judge(inTurn("txn [[:rp true nil]] -> [[:rp true {}]]", "init {:x 0}"))).toThrow(
+      "init is no transaction",
+    );
+  });
 });
