@@ -13,6 +13,7 @@ import { transactionsOf } from "./history/transactions.js";
 import { judgeHistory, type JudgeOptions, type RunVerdict } from "./judge.js";
 import type { Verdict } from "./verdict.js";
 import { chooseWorkload, type WorkloadChoice } from "./workload/detect.js";
+import { checkFinalReads } from "./workload/final-reads.js";
 import { type CheckableWorkload, checkerForWorkload, checkWorkload } from "./workload/workload.js";
 import { checkCompletion } from "./run/completion.js";
 import { readRunRecord } from "./run/run-record.js";
@@ -116,6 +117,11 @@ export function checkHistory(
   // Whether a run was tested to its end does not depend on the keys that are checked.
   const evidence: JudgeOptions["knownVerdicts"] =
     record === null ? {} : { completed: checkCompletion(read.history, record) };
+  // Where the states of the replicas were not recorded, the final reads stand for them.
+  const { names, finalReads } = columnsOf(read.history);
+  const hasFinalReads =
+    finalReads.size > 0 || workload?.name === "eventual-set" || workload?.name === "eventual-counter";
+  const usesFinalReads = hasFinalReads && claims.includes("converges") && record === null && !names.includes("dump");
   const judge = (reading: History, onlyClaims = false): Judged => {
     const history = selectOperations(reading, options);
     const verdict = judgeHistory(history, {
@@ -125,7 +131,11 @@ export function checkHistory(
       workload: workload ?? undefined,
       claims,
       availability,
-      knownVerdicts: { ...evidence, ...(reading === read.history ? options.knownVerdicts : {}) },
+      knownVerdicts: {
+        ...evidence,
+        ...(usesFinalReads ? { converges: checkFinalReads(history) } : {}),
+        ...(reading === read.history ? options.knownVerdicts : {}),
+      },
     });
     return { history, verdict, notes: [] };
   };
