@@ -180,8 +180,10 @@ const proofOf = ({ verdicts, claims }: RunVerdict): readonly number[] =>
 function confirmViolation(first: Judged, { history, doubts, judge }: Readings): Judged {
   let [judged, current] = [first, history];
   for (const doubt of doubts) {
-    const reading = doubt.lenient?.(current) ?? null;
+    const reading =
+      doubt.lenient?.(current, (one) => (one === history ? first : judge(one, true)).verdict.verdicts) ?? null;
     if (reading === null) continue;
+    if (reading.isOpen === true) return leaveOpen(judged, doubt, reading.because);
     const other = judge(reading.history, true);
     if (reading.isRemote === true) {
       if (other.verdict.because !== judged.verdict.because)

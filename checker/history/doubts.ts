@@ -17,6 +17,7 @@ import { isEmptyWord, proposeOutcome } from "./proposals.js";
 import { suggestModel } from "./suggest-model.js";
 import { FALSE, isNumberText, NULL, TRUE } from "./values.js";
 import { isArray } from "../base/json.js";
+import type { Verdict } from "../verdict.js";
 
 /** The history under another reading, and a sentence that names the doubt and the option that settles it. */
 interface Reading {
@@ -24,13 +25,15 @@ interface Reading {
   readonly because: string;
   /** The reading is possible, but too unlikely to cast doubt on a violation. It is only mentioned. */
   readonly isRemote?: boolean;
+  /** There are too many readings to try, so the violation does not count whatever `history` shows. */
+  readonly isOpen?: boolean;
 }
 
 export interface Doubt {
   /** Whether the file is refused if the verdict depends on this. Otherwise the verdict is unknown. */
   readonly refuses: boolean;
-  /** null: there is no such reading of this history. */
-  lenient?(history: History): Reading | null;
+  /** null: there is no such reading of this history. `judge` helps to choose among several. */
+  lenient?(history: History, judge: (reading: History) => readonly Verdict<unknown>[]): Reading | null;
   strict?(history: History): Reading | null;
   /**
    * For what has no other reading: the sentence, if a verdict with these events as its proof may depend on it. `model`: the

@@ -30,6 +30,8 @@ export class MicroOperations {
   readonly #items = new Ints(256);
   /** Semantic problem of the transaction that was read last; null if there is none. */
   problem: string | null = null;
+  /** Whether any transaction had the step `delete`, which is stored as a write of null. */
+  hasDeletes = false;
 
   constructor(builder: TransactionBuilder) {
     this.#builder = builder;
@@ -165,6 +167,7 @@ export class MicroOperations {
     }
     this.#expect("rw-register");
     if (!isPredicateStep(name)) {
+      this.hasDeletes ||= name === "delete";
       if (name === "delete" && value !== NULL)
         this.problem ??= `a delete has the value ${values.text(value)} (expected none)`;
       builder.write(builder.key(subject), value);

@@ -8,6 +8,7 @@
  * Pieces may be cut anywhere. Compressed files are unpacked by the caller.
  */
 
+import { ABSENT_ROWS } from "./absent-rows.js";
 import { CallTable } from "./calls.js";
 import { assignUnknownValues } from "./chosen-values.js";
 import {
@@ -251,6 +252,7 @@ export class HistoryReader {
               ? [doubtTextsOfNumbers(mapper.isJepsen || format === "log")]
               : []),
             ...(calls.strictOrder === null || ties !== undefined ? [] : [doubtTies(calls.strictOrder)]),
+            ...(this.#input.micro.hasDeletes ? [ABSENT_ROWS] : []),
             doubtUnusedAnswers(mapper, history),
             ...doubtUnusedFields(mapper, history, operations.unused.view()),
           ],

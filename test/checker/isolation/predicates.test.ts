@@ -196,3 +196,33 @@ test("monotonic atomic view orders the steps of a transaction, but not the rows 
   expect(after("[[:scan [:a :b] {:a 1}] [:scan [:b nil] {}]]")).toBe("invalid");
   expect(after("[[:scan [:b nil] {}] [:scan [:a :b] {:a 1}]]")).toBe("valid");
 });
+
+describe("a delete of a missing row writes nothing in SQL, so", () => {
+  const judgeFile = (level: string, ...parts: string[]) =>
+    checkHistory(parts.join("\n"), { workload: { consistency: [level] } }).verdict;
+  const skew = together("[[:r :x nil] [:delete :a] [:w :y 1]]", "[[:r :y nil] [:delete :a] [:w :x 2]]");
+  const insert = inTurn("txn [[:insert :a 1]]");
+
+  test("two such deletes are not accused of a conflict", () => {
+    const { status, because } = judgeFile("snapshot-isolation", skew);
+    expect(status).toBe("unknown");
+    expect(because).toContain("in SQL a delete of a missing row writes nothing");
+    expect(judgeFile("strong-snapshot-isolation", insert, inTurn("txn [[:delete :a]]"), skew).status).toBe("unknown");
+    const both = together("[[:r :a nil] [:delete :a]]", "[[:r :a nil] [:insert :a 1]]", "[[:r :a nil] [:delete :a]]");
+    expect(judgeFile("snapshot-isolation", both).status).not.toBe("invalid");
+  });
+
+  test("a violation stands if it is one in both readings", () => {
+    const stale = inTurn("txn [[:delete :a]]", "txn [[:r :a nil]] -> [[:r :a 1]]");
+    const lost = together("[[:r :a 1] [:delete :a]]", "[[:r :a 1] [:delete :a]]");
+    expect(judgeFile("serializable", skew).status).toBe("invalid");
+    expect(judgeFile("strong-snapshot-isolation", insert, skew).status).toBe("invalid");
+    expect(judgeFile("snapshot-isolation", inTurn("init {:a 1}"), skew).status).toBe("invalid");
+    expect(judgeFile("strong-snapshot-isolation", insert, stale).status).toBe("invalid");
+    expect(judgeFile("snapshot-isolation", insert, lost).status).toBe("invalid");
+  });
+
+  test("a write of null always conflicts", () => {
+    expect(judgeFile("snapshot-isolation", skew.replaceAll(":delete :a", ":w :a nil")).status).toBe("invalid");
+  });
+});
