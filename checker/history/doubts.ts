@@ -11,12 +11,14 @@ import { canonical } from "./canonical.js";
 import type { Json } from "./event.js";
 import type { Mapper } from "./mapper.js";
 import { patternOf, selects } from "./mapping.js";
-import type { History, Operation } from "./operation.js";
+import { endOf, type History, type Operation } from "./operation.js";
 import { columnsOf, NEVER, OK, type OperationTable, withChanges, withUnknownOutcome } from "./operation-columns.js";
 import { isEmptyWord, proposeOutcome } from "./proposals.js";
 import { suggestModel } from "./suggest-model.js";
 import { FALSE, isNumberText, NULL, TRUE } from "./values.js";
-import { isArray } from "../base/json.js";
+import { addTo } from "../base/lists.js";
+import { casPair } from "../model/register.js";
+import { isArray, sameJson } from "../base/json.js";
 import type { Verdict } from "../verdict.js";
 
 /** The history under another reading, and a sentence that names the doubt and the option that settles it. */
@@ -188,6 +190,53 @@ export const withReturnedStates = (history: History): History =>
         const isDone = [value, value[0] ?? null].some((one) => canonical(one) === canonical(result));
         return isDone ? { result: value } : { f: "read", value: null };
       });
+
+/**
+ * A log with one field for versions may have the revision that the store returned there, and not the version that a put
+ * requires. Revisions need not count the changes of one key, but they rise with each put.
+ */
+export const doubtVersions = (mapper: Mapper): Doubt => ({
+  refuses: true,
+  lenient(history) {
+    const [ofPuts, ofGets] = (["version", "result-version"] as const).map((field) => mapper.nameOf(field));
+    if ((ofPuts === undefined) === (ofGets === undefined) || mapper.mapping.returns === "argument") return null;
+    const puts = history.operations.filter(({ f }) => f === "versioned-put");
+    // What is known at the invocation, or leads to a refusal, is a condition.
+    const isAnswer = ({ value, result }: Operation): boolean => result !== null && !sameJson(value, result);
+    if (puts.some(({ result }) => result === false)) return null;
+    if (ofPuts !== undefined && !mapper.hasCalls && !puts.some(isAnswer)) return null;
+    if (!mayBeRevisions(history)) return null;
+    const name = ofPuts ?? ofGets;
+    const plain = withChanges(history, ({ f, value, result }) => {
+      if (f === "versioned-put") return { f: "put", value: isArray(value) ? value[1]! : value, result: null };
+      return f === "versioned-get" ? { f: "get", result: isArray(result) ? result[0]! : result } : {};
+    });
+    return {
+      history: plain,
+      because: `the verdict depends on what ${name} means: use --map ignore=${name} instead if it is a revision that the store returned, or add --map returns=argument if it counts the changes of the key, and a put names the version that it replaces`,
+    };
+  },
+});
+
+/** Whether the successful puts of each key have different versions, in an order that agrees with real time. */
+function mayBeRevisions({ operations }: History): boolean {
+  const byKey = new Map<string | null, { readonly put: Operation; readonly version: number }[]>();
+  // Some stores count from the start after a delete.
+  const deleted = new Set(operations.filter(({ f }) => f === "delete").map(({ key }) => key));
+  for (const put of operations) {
+    if (put.f !== "versioned-put" || put.type !== "ok" || deleted.has(put.key)) continue;
+    addTo(byKey, put.key, { put, version: Number((casPair({ value: put.result }) ?? casPair(put))?.[0]) });
+  }
+  return [...byKey.values()].every((puts) => {
+    let latestStart = -1;
+    return puts
+      .sort((a, b) => a.version - b.version)
+      .every(({ put, version }, i) => {
+        latestStart = Math.max(latestStart, put.invoked);
+        return version !== puts[i - 1]?.version && endOf(put) > latestStart;
+      });
+  });
+}
 
 /** Marks results such as "empty" of queues and stacks, unless such an element was added. A user's model sees them as they are. */
 export function markEmptyAnswers(mapper: Mapper, table: OperationTable): void {

@@ -20,6 +20,7 @@ import {
   doubtUnusedAnswers,
   doubtUnusedFields,
   doubtTextsOfNumbers,
+  doubtVersions,
   markEmptyAnswers,
   withNumbers,
   withReturnedStates,
@@ -247,7 +248,7 @@ export class HistoryReader {
             ...doubtOutcomes(mapper, operations.guessed),
             ...(this.#options.keepResults === true
               ? []
-              : [...doubtResults(mapper), ...doubtEchoes(mapper, operations.hasEchoes)]),
+              : [...doubtResults(mapper), ...doubtEchoes(mapper, operations.hasEchoes), doubtVersions(mapper)]),
             ...(values === undefined && this.#options.keepResults !== true
               ? [doubtTextsOfNumbers(mapper.isJepsen || format === "log")]
               : []),

@@ -334,3 +334,31 @@ describe("another initial value", () => {
     expect(verdictOf(calls(write(4, { key: "a" }), read(4, { key: "b" })))).toBe("invalid");
   });
 });
+
+describe("a revision that the store returned", () => {
+  const put = (value: number, revision: number): object => ({ op: "put", key: "a", value, revision });
+  const get = (value: number, revision: number): object => ({ op: "get", key: "a", value, revision });
+  const correct = calls(put(1, 5), put(2, 6), get(2, 6));
+
+  test("is not taken for a condition, or for the number of changes", () => {
+    expect(verdictOf(correct, "version=revision")).toMatch(/^refused: .* use --map ignore=revision instead/);
+    expect(verdictOf(correct, "result-version=revision")).toMatch(/^refused: .* use --map ignore=revision instead/);
+    expect(verdictOf(correct, "ignore=revision")).toBe("valid");
+    expect(verdictOf(correct, "version=revision,returns=argument")).toBe("invalid");
+  });
+
+  test.each([[{}], [{ revision: 0 }]])("is not taken for a condition if the invocations have %j", (asked) => {
+    const events = [1, 2].flatMap((value) => [
+      { process: 0, type: "invoke", f: "put", key: "a", value, ...asked },
+      { process: 0, type: "ok", f: "put", key: "a", value, revision: 4 + value },
+    ]);
+    expect(verdictOf(lines(events), "version=revision")).toMatch(/^(refused|unknown)/);
+  });
+
+  test("does not excuse what is wrong in both readings", () => {
+    expect(verdictOf(calls(put(1, 5), put(2, 6), get(1, 5)), "version=revision")).toBe("invalid");
+    expect(verdictOf(calls(put(1, 0), put(2, 0)), "version=revision")).toBe("invalid");
+    expect(verdictOf(calls(put(1, 6), put(2, 5)), "version=revision")).toBe("invalid");
+    expect(verdictOf(calls(put(1, 0), put(2, 1), get(2, 2)), "version=revision")).toBe("valid");
+  });
+});
