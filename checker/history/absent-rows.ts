@@ -7,10 +7,9 @@ import { isArray } from "../base/json.js";
 import type { IsolationDetails } from "../isolation/details.js";
 import { LEVELS } from "../isolation/levels.js";
 import { nameKey } from "../model/predicate.js";
-import { findDetails } from "../verdict.js";
 import type { Doubt } from "./doubts.js";
 import type { Json } from "./event.js";
-import type { History } from "./operation.js";
+import type { History, Operation } from "./operation.js";
 import { columnsOf, withChanges } from "./operation-columns.js";
 
 /** Limit for all repeated checks together, in operations. A check costs at least as much as `CHECK_MIN` of them. */
@@ -18,7 +17,7 @@ const CHECKED_MAX = 200_000;
 const CHECK_MIN = 1000;
 
 const because =
-  'the violation needs a delete that writes, but in SQL a delete of a missing row writes nothing: record deletes that found a row, or that always write, as ["w", key, null]';
+  'the violation needs a delete that writes, but in SQL a delete of a missing row writes nothing: if deletes always write, record them as ["w", key, null]';
 
 /**
  * Searches for deletes that explain the violation if they found no row. An anomaly can only disappear if a delete of its own
@@ -34,11 +33,10 @@ export const ABSENT_ROWS: Doubt = {
       const reading = absent.length === 0 ? history : withAbsentRows(history, absent);
       if (left <= 0) return { history, because, isOpen: true };
       left -= Math.max(CHECK_MIN, columnsOf(history).count);
-      const verdicts = judge(reading).filter(({ status }) => status === "invalid");
-      // Created by this process, so it needs no validation.
-      const details = findDetails(verdicts, "isolation") as IsolationDetails | null;
-      if (details === null) return absent.length === 0 ? null : { history: reading, because };
-      for (const step of listSuspects(details)) {
+      const verdict = judge(reading).find(({ checker }) => checker === "isolation");
+      if (verdict?.status !== "invalid") return absent.length === 0 ? null : { history: reading, because };
+      // Created by this process, so the details need no validation.
+      for (const step of listSuspects(reading, verdict.details as IsolationDetails, verdict.witness)) {
         const more = [...absent, step].sort();
         candidates.set(more.join(), more);
       }
@@ -47,18 +45,24 @@ export const ABSENT_ROWS: Doubt = {
   },
 };
 
-/** The deletes of the anomaly that has the fewest. */
-function listSuspects({ broken = [], anomalies }: IsolationDetails): readonly string[] {
+/** The deletes of the anomaly that has the fewest. `witness`: the events of all anomalies, also of transactions that they omit. */
+function listSuspects(
+  reading: History,
+  { broken = [], anomalies }: IsolationDetails,
+  witness: readonly number[],
+): readonly string[] {
   // In a serial order, deleting a missing row and writing null to it are the same.
   if (LEVELS.some(({ name, rule }) => rule === "serializable" && broken.includes(name))) return [];
-  const deletes = anomalies.map(({ transactions }) =>
-    transactions.flatMap(({ invoked, completed, value }) =>
-      value.flatMap(([f, , written], step) =>
-        f === "w" && written === null ? nameStep(invoked ?? completed!, step) : [],
-      ),
-    ),
-  );
+  const deletes = anomalies.map(({ transactions, omitted }) => {
+    const events = new Set(omitted > 0 ? witness : transactions.map(({ invoked, completed }) => invoked ?? completed));
+    return reading.operations.filter(({ invoked }) => events.has(invoked)).flatMap(listDeletes);
+  });
   return deletes.sort((a, b) => a.length - b.length)[0] ?? [];
+}
+
+function listDeletes({ invoked, value, result }: Operation): readonly string[] {
+  const steps = [result, value].find(isArray) ?? [];
+  return steps.flatMap((step, i) => (isArray(step) && step[0] === "w" && step[2] === null ? nameStep(invoked, i) : []));
 }
 
 /** `event`: the first event of the transaction. */

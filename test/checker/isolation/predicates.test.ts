@@ -222,6 +222,42 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
     expect(judgeFile("snapshot-isolation", insert, lost).status).toBe("invalid");
   });
 
+  test("a history is accused exactly if it violates the level whichever deletes found a row", () => {
+    const seed = chooseSeed("absent rows");
+    const draws = new Draws(seed);
+    const counts = { accused: 0, excused: 0 };
+    for (let round = 0; round < rounds(2000); round++) {
+      const level = ["read-committed", "read-atomic", "snapshot-isolation", "strong-snapshot-isolation"][
+        draws.below(4)
+      ]!;
+      const txns = [1, 2, 3].map((own) =>
+        Array.from({ length: 2 + draws.below(2) }, (_, i) => {
+          const key = KEYS[draws.below(2)]!;
+          return [`[:delete :${key}]`, `[:w :${key} ${own}${i}]`, `[:r :${key} nil]`][draws.below(3)]!;
+        }),
+      );
+      const readings = product(
+        txns.map((steps) =>
+          product(
+            steps.map((step) =>
+              step.includes("delete")
+                ? [step.replace(/delete (:.)/, "w $1 nil"), step.replace(/delete :(.)/, 'scan ["$1" "$1!"] {}')]
+                : [step],
+            ),
+          ),
+        ),
+      );
+      const toText = (all: readonly (readonly string[])[]): string =>
+        together(...all.map((steps) => `[${steps.join(" ")}]`));
+      if (readings.length > 16) continue;
+      const isViolated = readings.every((reading) => judge(toText(reading), level).status === "invalid");
+      const { status } = checkHistory(toText(txns), { workload: { consistency: [level] }, allowVacuous: true }).verdict;
+      expect(status === "invalid", `seed ${seed}, round ${round}: ${level} ${toText(txns)}`).toBe(isViolated);
+      if (status !== "valid") counts[status === "invalid" ? "accused" : "excused"]++;
+    }
+    expect(Math.min(counts.accused, counts.excused)).toBeGreaterThan(0);
+  });
+
   test("a write of null always conflicts", () => {
     expect(judgeFile("snapshot-isolation", skew.replaceAll(":delete :a", ":w :a nil")).status).toBe("invalid");
   });
