@@ -1,11 +1,11 @@
 /** Decides whether replicas converged in a history that has final reads instead of the states of the replicas. */
 
+import { isArray } from "../base/json.js";
 import { addTo } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import { canonical, formatValue } from "../history/canonical.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
-import { membersOf } from "../model/set.js";
 import { answerOf } from "../model/signatures.js";
 import type { Verdict } from "../verdict.js";
 import { findFinalReads } from "./eventual-set.js";
@@ -22,7 +22,7 @@ export function checkFinalReads(history: History): Verdict<null> {
   const { finalReads, names } = columnsOf(history);
   const describeState = ({ result }: Operation): string => {
     if (!names.includes("add") && !names.includes("broadcast")) return canonical(result);
-    return canonical(typeof result === "object" ? membersOf(result).map(canonical).sort() : result || []);
+    return canonical(isArray(result) ? result.map(canonical).sort() : result || []);
   };
   const byKey = new Map<string | null, Operation[]>();
   for (const op of history.operations) addTo(byKey, op.key, op);
