@@ -12,7 +12,7 @@ import { NONE, type RegisterHistory, markRelevant } from "./register-history.js"
 import type { SearchInput } from "./levels.js";
 import { findsOrder } from "./order.js";
 import { Shrinker } from "../counterexample/shrink.js";
-import { Sources } from "./sources.js";
+import { findImpossibleAfterReads, Sources } from "./sources.js";
 
 export class RegisterKey extends KeyCheck {
   readonly #history: RegisterHistory;
@@ -54,8 +54,9 @@ export class RegisterKey extends KeyCheck {
     if (answer.kind === "valid") return;
     // If a single operation is impossible, that is the shortest explanation, whichever check found the violation.
     const impossible = new Sources(this.#history).impossible();
-    if (impossible.length > 0) [this.answer, this.#clash] = ["invalid", impossible];
-    else if (answer.kind === "invalid") this.#clash = answer.positions;
+    if (impossible.length > 0) this.#clash = impossible;
+    else this.#clash = answer.kind === "invalid" ? answer.positions : findImpossibleAfterReads(this.#history);
+    if (this.#clash.length > 0) this.answer = "invalid";
   }
 
   protected createInput(): SearchInput {

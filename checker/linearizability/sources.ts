@@ -6,11 +6,11 @@
  * part has no order, neither has the whole.
  */
 
-import { INIT, NONE, type RegisterHistory } from "./register-history.js";
+import { INIT, NONE, type RegisterNumbers } from "./register-history.js";
 import { countBelow, countWhile } from "../base/lists.js";
 
 export class Sources {
-  readonly #history: RegisterHistory;
+  readonly #history: RegisterNumbers;
   /** For each value, the positions of the operations that write it, in order of invocation. */
   readonly #setters: number[][] = [];
   /** Completions of writes and cas, ascending, and the one that began last among those up to each. */
@@ -18,7 +18,7 @@ export class Sources {
   readonly #latestAt: number[] = [];
   readonly #required = new Map<number, readonly number[]>();
 
-  constructor(history: RegisterHistory) {
+  constructor(history: RegisterNumbers) {
     this.#history = history;
     const { to, start, end } = history;
     const changes: number[] = [];
@@ -129,4 +129,31 @@ export class Sources {
     }
     return nearest === NONE ? [] : [nearest];
   }
+}
+
+/**
+ * Like `Sources.impossible`, but it also uses that the only write of a value had taken effect when the first read of that value
+ * ended. So it sees through writes that timed out or completed late. The proof includes these reads.
+ */
+export function findImpossibleAfterReads(history: RegisterNumbers): readonly number[] {
+  const { from, to, start, end, valueCount } = history;
+  const writes = new Int32Array(valueCount).fill(1, INIT, INIT + 1);
+  const firstReader = new Int32Array(valueCount).fill(NONE);
+  for (let i = 0; i < from.length; i++) {
+    if (to[i] !== NONE) writes[to[i]!]!++;
+    if (from[i] !== NONE && end[i]! < (end[firstReader[from[i]!]!] ?? Number.POSITIVE_INFINITY))
+      firstReader[from[i]!] = i;
+  }
+  /** The operation whose completion shows first that the one at a position had taken effect. */
+  const findWitness = (i: number): number => {
+    const reader = writes[to[i]!] === 1 ? firstReader[to[i]!]! : NONE;
+    return reader !== NONE && end[reader]! < end[i]! ? reader : i;
+  };
+  const sources = new Sources({ from, to, start, end: end.map((_, i) => end[findWitness(i)]!), valueCount });
+  const clash = sources.impossible();
+  return [
+    ...new Set(
+      [...clash, ...clash.slice(-1).flatMap((read) => sources.required(read))].flatMap((i) => [i, findWitness(i)]),
+    ),
+  ];
 }
