@@ -31,8 +31,9 @@ export abstract class KeyCheck {
   /** Uses about `stepsMax` steps. @throws ModelError */
   search(stepsMax: number): void {
     const search = (this.#search ??= new Portfolio(this.createInput()));
+    const before = search.steps;
     this.answer = search.run(stepsMax);
-    this.steps = search.steps;
+    this.steps += search.steps - before;
     this.reached = search.reached;
     if (search.stuck !== null) [this.stuckAt, this.stuckState] = [search.stuck.position, search.stuck.state];
     this.isOpen = this.answer === "unknown" && !search.exhausted;

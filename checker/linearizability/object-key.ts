@@ -1,5 +1,6 @@
 /** Checks one part of any object: by a monitor if there is one for its model, otherwise by search. */
 
+import { countWhile } from "../base/lists.js";
 import type { RemainingSteps } from "../base/minimize.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { isText } from "../model/kv.js";
@@ -19,12 +20,15 @@ import { findLongestOrder } from "../counterexample/longest-order.js";
 import { findLatestSources, shrinkText } from "../counterexample/text-shrink.js";
 import { checkText } from "./text-monitor.js";
 import { Portfolio } from "./portfolio.js";
+import { dropBeginning } from "./stretch.js";
 
 export class ObjectKey extends KeyCheck {
   readonly key: string | null;
   readonly operations: number;
   readonly #model: Model<unknown>;
-  readonly #kept: readonly Operation[];
+  readonly #all: readonly Operation[];
+  /** The operations to which `stuckAt` refers: all, or a stretch of them that is illegal by itself. */
+  #kept: readonly Operation[];
   readonly #isText: boolean;
   readonly #monitor: Monitor | null;
   /** For a string: operations that were found to contradict each other without a search. */
@@ -39,7 +43,7 @@ export class ObjectKey extends KeyCheck {
     // A changed copy of a built-in model may have another step function.
     const prepared = builtInName(model) === null ? undefined : model.prepare?.(operations);
     this.#model = prepared?.model ?? model;
-    const kept = (this.#kept = prepared?.operations ?? operations);
+    const kept = (this.#all = this.#kept = prepared?.operations ?? operations);
     this.#isText = builtInName(this.#model) === "kv" && isText(model.init, kept);
     const monitor = monitorOf(builtInName(model));
     let answer = monitor?.(kept) ?? "declined";
@@ -53,6 +57,43 @@ export class ObjectKey extends KeyCheck {
     if (answer === "declined") return;
     this.answer = answer;
     this.isOpen = false;
+  }
+
+  /**
+   * A search finds an order up to a violation quickly, but must then try every order of all earlier operations. So when it
+   * makes no progress, or has found a violation, the stretch around its furthest point is checked by itself.
+   */
+  override search(stepsMax: number): void {
+    const until = this.steps + stepsMax;
+    do {
+      const steps = Math.min(until - this.steps, Math.max(this.operations, this.steps >> 1));
+      const { reached } = this;
+      super.search(steps);
+      if (this.answer === "invalid") this.#refuteStretch(this.steps);
+      else if (this.isOpen && this.reached === reached) this.#refuteStretch(steps / 2);
+    } while (this.isOpen && this.steps < until);
+  }
+
+  #refuteStretch(stepsMax: number): void {
+    const limit = this.steps + stepsMax;
+    const all = this.#all;
+    const at = countWhile(all.length, (i) => all[i]!.invoked < this.reached);
+    for (const width of WIDTHS) {
+      if (at <= width || this.steps >= limit) return;
+      const until = all[at + width]?.invoked ?? Number.POSITIVE_INFINITY;
+      const stretch = dropBeginning(this.#model, this.#until(until), all[at - width]!.invoked);
+      if (stretch === null) return;
+      const portfolio = new Portfolio(this.createInput(stretch, until));
+      portfolio.run(limit - this.steps);
+      this.steps += portfolio.steps;
+      if (portfolio.stuck === null) continue;
+      this.#kept = stretch;
+      this.stuckAt = portfolio.stuck.position;
+      this.stuckState = portfolio.stuck.state;
+      this.answer = "invalid";
+      this.isOpen = false;
+      return;
+    }
   }
 
   /** Operations that complete after `until` count as never completed. */
@@ -101,7 +142,7 @@ export class ObjectKey extends KeyCheck {
     };
     const stuck = this.#kept[this.stuckAt];
     const text = this.#isText
-      ? shrinkText(this.#kept, this.#findSuspects(), {
+      ? shrinkText(this.#all, this.#findSuspects(), {
           isIllegal: (part) => isIllegal(part, Number.POSITIVE_INFINITY),
           budget: shrinking,
         })
@@ -127,7 +168,7 @@ export class ObjectKey extends KeyCheck {
       key: this.key,
       prefix,
       model: this.#model,
-      history: this.#kept,
+      history: this.#all,
       shrunk,
       until,
       stuck: stuck === undefined || this.#isText ? null : { operation: stuck, state: this.stuckState },
@@ -141,7 +182,7 @@ export class ObjectKey extends KeyCheck {
   #findSuspects(): readonly (readonly Operation[])[] {
     if (this.#clash !== null) return [[...new Set(this.#clash)]];
     const at = this.#kept.findLastIndex((op) => op.invoked < endOf(this.#kept[this.stuckAt]!));
-    return [16, 64, 256].map((width) => this.#kept.slice(Math.max(0, at - width), at + width));
+    return WIDTHS.map((width) => this.#kept.slice(Math.max(0, at - width), at + width));
   }
 
   /** The shortest beginning of the history that is illegal, starting at the event that no order could pass. */
@@ -174,6 +215,8 @@ interface IllegalPart {
   readonly until: number;
 }
 
+/** Numbers of operations before and after the furthest point of a search, among which a violation is looked for. */
+const WIDTHS = [16, 64, 256];
 /** A step of a model takes about as long as this many steps of a register. */
 const STEP_COST = 4;
 /** Limit for one attempt to remove operations: in steps, and in proportion to the last proof. */

@@ -34,12 +34,16 @@ export interface Model<State = Json> {
   /** The state after `op`. For an operation of unknown outcome (`info`): the state if it took effect. */
   step(state: State, op: Operation): State | typeof INCONSISTENT;
   effect(op: Operation): OperationEffect;
+  /** For an object of several keys: whether an operation is `blind` as far as its own key is concerned, and changes no other. */
+  replacesKey?(op: Operation): boolean;
   /** Operations with equal identities behave alike in every state. Default: every operation is different. */
   identity?(op: Operation): string;
   /** Whether two states behave alike. Default: they have the same structure (`state.ts`). */
   equal?(a: State, b: State): boolean;
   /** The same for states that are `equal`. */
   hash?(state: State): string | number;
+  /** The state as explanations show it. Default: as it is. */
+  show?(this: void, state: State): Json;
   /** Rewrites the operations of one part, and perhaps the model, to an easier problem with the same answer. */
   prepare?(operations: readonly Operation[]): {
     readonly model?: Model<unknown>;
