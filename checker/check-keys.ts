@@ -8,12 +8,13 @@ import { FALSE } from "./history/values.js";
 import { isGet, isPut, valueOf } from "./model/kv.js";
 import { builtInName, type Model } from "./model/model.js";
 import { casPair } from "./model/register.js";
-import { createScannedKv, isScan } from "./model/scan.js";
+import { createScannedKv, isScan, projectToKeys } from "./model/scan.js";
 import { isRefused } from "./model/answer.js";
 import type { KeyCheck } from "./linearizability/key-check.js";
 import { ObjectKey } from "./linearizability/object-key.js";
 import { registersIn } from "./linearizability/register-history.js";
 import { RegisterKey } from "./linearizability/register-key.js";
+import { ScannedKeys } from "./linearizability/scanned-keys.js";
 import { effective, isRegisterModel, splitIntoParts } from "./linearizability/split.js";
 
 /** The checks of all parts. Those that need no search are already decided. */
@@ -28,13 +29,16 @@ export function createKeyChecks(model: Model<unknown>, history: History, initial
   };
   const rows = [...columnsOf(history).initial.keys()].filter((key) => key !== null);
   const splitObject = () => splitIntoParts(model, effective(history, model));
+  const checkObject = (key: string | null, operations: readonly Operation[]): KeyCheck => {
+    const own = modelOf(key);
+    return (name === "kv" ? checkAsRegister(own, operations) : null) ?? new ObjectKey(own, key, operations);
+  };
   if (!isRegisterModel(model)) {
     return splitObject().map(({ key, operations }) => {
+      if (name !== "kv" || !operations.some(isScan)) return checkObject(key, operations);
+      const singles = Array.from(projectToKeys(operations, rows), ([one, ofKey]) => checkObject(one, ofKey));
       // The state of the key-value model is JSON.
-      if (name === "kv" && operations.some(isScan))
-        return new ObjectKey(createScannedKv(operations, modelOf as (key: string) => Model, rows), key, operations);
-      const own = modelOf(key);
-      return (name === "kv" ? checkAsRegister(own, operations) : null) ?? new ObjectKey(own, key, operations);
+      return new ScannedKeys(createScannedKv(operations, modelOf as (key: string) => Model, rows), operations, singles);
     });
   }
   const columns = columnsOf(history);

@@ -37,7 +37,7 @@ const DESCRIPTIONS: { readonly [model: string]: (state: Json) => string } = {
 
 /** Describes a state of any model. */
 export function describeState(model: Model<unknown>, state: unknown): string {
-  const json = toJson(state);
+  const json = model.show?.(state) ?? toJson(state);
   return DESCRIPTIONS[builtInName(model) ?? ""]?.(json) ?? `the state is ${formatValue(json, STATE_LENGTH_MAX)}`;
 }
 

@@ -48,7 +48,7 @@ export interface Doubt {
 export function doubtUnusedFields(mapper: Mapper, history: History, unused: Int32Array): readonly Doubt[] {
   const names = mapper.unused();
   if (unused.length === 0) return [];
-  const { count, invoked, completed } = columnsOf(history);
+  const { count, invoked, completed, f, names: operations } = columnsOf(history);
   const affects = (witness: readonly number[]): string | null => {
     // Jepsen's checkers ignore other members.
     if (mapper.isJepsen && witness.length === 0) return null;
@@ -57,6 +57,8 @@ export function doubtUnusedFields(mapper: Mapper, history: History, unused: Int3
     for (let row = 0; row < count; row++) {
       if (events.size > 0 && !events.has(invoked[row]!) && !events.has(completed[row]!)) continue;
       arguments_.add(unused[invoked[row]!] ?? 0);
+      // A limit or a direction changes what a scan misses, even if all operations have the same.
+      if (events.size > 0 && operations[f[row]!] === "scan") arguments_.add(0);
       if (completed[row] !== NEVER) answers.add(unused[completed[row]!] ?? 0);
     }
     const isPartOfCall = witness.length === 0 && names.some((name) => name.includes("."));

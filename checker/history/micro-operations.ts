@@ -177,8 +177,9 @@ export class MicroOperations {
     const [argument, answer] = [values.value(subject), isAnswered ? values.value(value) : []];
     const problem = findPredicateProblem(name, argument, answer);
     this.problem ??= problem;
-    if (problem === null)
-      builder.readRows(values.ofList([code, subject], 0, 2), parsePredicate(name, argument)!, parseRows(answer)!);
+    if (problem !== null) return;
+    const rows = parseRows(answer)!;
+    builder.readRows([code, subject], parsePredicate(name, argument, rows)!, rows);
   }
 
   #readValue(scanner: Scanner, key: number): void {

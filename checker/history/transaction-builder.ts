@@ -37,6 +37,8 @@ export class TransactionBuilder {
   readonly #elements = new Elements();
   readonly #lists = new Lists(this.#elements);
   readonly #predicates = new Map<number, Predicate>();
+  /** The request of each predicate. A scan with a limit has a predicate for each of its answers. */
+  readonly #requests = new Map<number, string>();
   readonly #problems: Problem[] = [];
   #problemCount = 0;
 
@@ -118,10 +120,13 @@ export class TransactionBuilder {
     this.#describe(READ, key, list, count);
   }
 
-  /** `code`: of the pair [name, argument]. */
-  readRows(code: number, predicate: Predicate, rows: readonly Row[]): void {
-    this.#predicates.set(this.key(code), predicate);
-    this.#describe(READ, this.key(code), NOTHING, rows.length);
+  /** `request`: the codes of the name and the argument. */
+  readRows(request: readonly number[], predicate: Predicate, rows: readonly Row[]): void {
+    const codes = predicate.returned === undefined ? request : [...request, this.values.code(predicate.returned)];
+    const step = this.key(this.values.ofList(codes, 0, codes.length));
+    this.#predicates.set(step, predicate);
+    this.#requests.set(step, request.join());
+    this.#describe(READ, step, NOTHING, rows.length);
     for (const [key, value] of rows) this.readRegister(this.key(this.values.code(key)), this.values.code(value));
   }
 
@@ -162,7 +167,12 @@ export class TransactionBuilder {
     let isSame = length === end - start;
     let at = start;
     for (let asked = offset + start; asked < offset + start + length; asked++, at++) {
-      if (at >= end || this.#kinds[at] !== this.#kinds[asked] || this.#keyOf[at] !== this.#keyOf[asked]) return false;
+      if (at >= end || this.#kinds[at] !== this.#kinds[asked]) return false;
+      if (this.#keyOf[at] !== this.#keyOf[asked]) {
+        const request = this.#requests.get(this.#keyOf[at]!);
+        if (request === undefined || request !== this.#requests.get(this.#keyOf[asked]!)) return false;
+        isSame = false;
+      }
       if (this.#predicates.size > 0 && this.#predicates.has(this.#keyOf[at]!)) at += this.#lengths[at]!;
       else if (this.#kinds[at] !== READ && this.#targets[at] !== this.#targets[asked]) {
         if (this.#elements.codes.buffer[this.#targets[asked]!] !== NULL) return false;

@@ -86,7 +86,7 @@ export interface TxnHistory {
 
   /**
    * A read by predicate is a read of a key of its own, [name, argument], which nobody writes. The reads of its rows follow
-   * it. These are the predicates by those keys.
+   * it. These are the predicates by those keys. `Predicate.returned`, if there is any, is a third member of the key.
    */
   readonly predicates: ReadonlyMap<number, Predicate>;
 

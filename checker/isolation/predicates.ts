@@ -6,10 +6,9 @@
  * `repeats.ts` and `choices.ts` decide. Keys that never match are left out, because any of their versions will do.
  */
 
-import { countWhile } from "../base/lists.js";
 import { Ints } from "../history/growable.js";
 import { MISSED, NOTHING, OK, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
-import { nameKey, type Predicate } from "../model/predicate.js";
+import { indexRows, nameKey, type Predicate } from "../model/predicate.js";
 import type { Findings } from "./finding.js";
 
 /** Whether the predicate of a read selects a version of a key: an element, or NOTHING for the initial one. */
@@ -64,16 +63,11 @@ function findCandidates(history: TxnHistory): ReadonlyMap<number, readonly numbe
     versions: [history.initialValue?.(key) ?? null],
   }));
   for (const [element, key] of history.elementKey.entries()) all[key]!.versions.push(history.elementValue(element));
-  const rows = all.filter(({ key }) => !history.predicates.has(key)).sort((a, b) => (a.name < b.name ? -1 : 1));
-  const search = (selects: Predicate): readonly number[] => {
-    const [from, to] = (selects.bounds ?? []).map((bound) =>
-      bound === null ? undefined : countWhile(rows.length, (i) => rows[i]!.name < bound),
-    );
-    return rows
-      .slice(from, to)
+  const findRows = indexRows(all.filter(({ key }) => !history.predicates.has(key)));
+  const search = (selects: Predicate): readonly number[] =>
+    findRows(selects)
       .filter(({ name, versions }) => versions.some((value) => selects(name, value)))
       .map(({ key }) => key);
-  };
   return new Map([...history.predicates].map(([predicate, selects]) => [predicate, search(selects)]));
 }
 

@@ -7,7 +7,7 @@
  * - `cas` with [from, to]: the result false says that the key did not hold `from`.
  * - `versioned-put` with [version, value]: like cas, on the version. `versioned-get` returns [value, version]. A missing
  *   key has version 0, and every change adds 1, as in etcd.
- * - `scan` with [from, to] reads several keys: see `scan.ts`.
+ * - `scan` reads a range of keys: see `predicate.ts` and `scan.ts`.
  */
 
 import { isArray } from "../base/json.js";

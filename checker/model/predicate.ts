@@ -1,36 +1,122 @@
 /** Reads that select rows: `scan` by a range of keys, and `rp` by value, as in Elle's closed-predicate test. */
 
-import { isArray, isObject, type Json } from "../base/json.js";
+import { isArray, isCount, isObject, type Json } from "../base/json.js";
+import { countWhile } from "../base/lists.js";
 import { canonical } from "../history/canonical.js";
 
 /** Whether a read selects a row. A key that holds null has no row. */
 export interface Predicate {
   (key: string, value: Json): boolean;
-  /** Of a range of texts: it selects no key outside. */
-  readonly bounds?: readonly [from: string | null, to: string | null];
+  /** Of a scan: it selects no key below the first bound or above the second. */
+  readonly bounds?: readonly [low: Bound, high: Bound];
+  /** Of a scan that shows only a part of its range: the keys that it returned, on which that part depends. */
+  readonly returned?: readonly string[];
 }
 
+/** Numbers select numeric keys by size, texts select by character codes, and null is no bound. */
+type Bound = string | number | null;
+
 /**
- * - `scan [from, to]`: the keys from `from` up to, but without, `to`. Numbers as bounds select numeric keys by size, texts
- *   select by character codes, and null is no bound.
+ * - `scan {from, to, limit, descending}`: the keys from `from` up to, but without, `to`. With a limit, only the lowest of
+ *   them, or the highest if the scan is descending. Any member may be missing.
+ * - `scan [from, to]` and `scan [from, to, limit]`: the same. If `from` is above `to`, the scan is descending.
  * - `rp true`: all rows. `rp ["=", value]`, `["<", n]`, `[">", n]`, `["mod", m, rest]`: those with such a value.
  *
- * null if the argument is none of these.
+ * `rows`: what the read returned. null if the argument is none of these.
  */
-export function parsePredicate(name: string, argument: Json): Predicate | null {
-  const selects = name === "scan" ? parseRange(argument) : parseCondition(argument);
+export function parsePredicate(name: string, argument: Json, rows: readonly Row[]): Predicate | null {
+  const scan = name === "scan" ? parseScan(argument) : null;
+  const selects = name === "scan" ? scan && selectKeys(scan, rows) : parseCondition(argument);
   return selects && Object.assign((key: string, value: Json) => value !== null && selects(key, value), selects);
 }
 
-function parseRange(range: Json): Predicate | null {
-  if (!isArray(range) || range.length !== 2) return null;
-  const [from = null, to = null] = range;
-  if ((from === null || typeof from === "string") && (to === null || typeof to === "string")) {
-    const selects = (key: string): boolean => (from === null || key >= from) && (to === null || key < to);
-    return Object.assign(selects, { bounds: [from, to] as const });
-  }
-  if (!range.every((bound) => bound === null || typeof bound === "number")) return null;
-  return (key) => Number(key) >= Number(from ?? -Infinity) && Number(key) < Number(to ?? Infinity);
+interface Scan {
+  readonly low: Bound;
+  readonly high: Bound;
+  /** Whether the higher bound was given first. */
+  readonly isReversed: boolean;
+  readonly limit: number | null;
+  /** null: the argument does not say. */
+  readonly isDescending: boolean | null;
+}
+
+function parseScan(argument: Json): Scan | null {
+  const isList = isArray(argument) && (argument.length === 2 || argument.length === 3);
+  const members = isList ? { from: argument[0], to: argument[1], limit: argument[2] } : argument;
+  if (!isObject(members)) return null;
+  const { from = null, to = null, limit = null, descending = null, ...others } = members;
+  if (Object.keys(others).length > 0 || !isBound(from) || !isBound(to)) return null;
+  // To some stores, an empty text as the second bound is no bound.
+  if (to === "") return null;
+  if (from !== null && to !== null && typeof from !== typeof to) return null;
+  if ((limit !== null && !isCount(limit)) || (descending !== null && typeof descending !== "boolean")) return null;
+  const isReversed = from !== null && to !== null && from > to;
+  return {
+    low: isReversed ? to : from,
+    high: isReversed ? from : to,
+    isReversed,
+    limit,
+    isDescending: descending ?? (isReversed ? true : null),
+  };
+}
+
+const isBound = (bound: Json): bound is Bound =>
+  bound === null || typeof bound === "string" || typeof bound === "number";
+
+/** A key in the form in which it is compared. A key that is no number is neither below nor above a number. */
+type Order = (key: string) => string | number;
+
+/**
+ * The keys that a scan must have returned if they had a row. Where stores differ in what a request means, these are the keys
+ * that it selects in every meaning, and the returned ones that it selects in any.
+ */
+function selectKeys({ low, high, isReversed, limit, isDescending }: Scan, rows: readonly Row[]): Predicate {
+  const bounds = [low, high] as const;
+  const order: Order = typeof (low ?? high) === "number" ? Number : String;
+  const isInside = (key: string): boolean =>
+    (low === null || (isReversed ? order(key) > low : order(key) >= low)) && (high === null || order(key) < high);
+  // A limit of 0 means no limit to some stores.
+  const isFull = limit !== null && (limit === 0 ? rows.length === 0 : rows.length >= limit);
+  if (!isFull && !isReversed) return Object.assign(isInside, { bounds });
+  const keys = rows.map(([key]) => key);
+  if (isFull && keys.length > limit) return Object.assign(() => false, { bounds, returned: keys });
+  const returned = new Set(keys);
+  // Without bounds, numeric keys may be sorted as texts or by size.
+  const orders = low === null && high === null && !keys.map(Number).some(Number.isNaN) ? [String, Number] : [order];
+  const stops = (isFull && keys.length > 0 ? orders : []).map((one: Order) => {
+    const sorted = keys.map(one).sort((a, b) => (a < b ? -1 : 1));
+    const mayDescend = isDescending ?? (keys.length > 1 && one(keys[0]!) > one(keys.at(-1)!));
+    return (key: string): boolean =>
+      (mayDescend && !(one(key) > sorted[0]!)) || (isDescending !== true && !(one(key) < sorted.at(-1)!));
+  });
+  // Stores differ in which of two reversed bounds they include, and some return nothing for them.
+  const selects = (key: string): boolean =>
+    returned.has(key)
+      ? isInside(key) || (isReversed && bounds.includes(order(key)))
+      : keys.length > 0 && isInside(key) && !stops.some((isBeyond) => isBeyond(key));
+  return Object.assign(selects, { bounds, returned: keys });
+}
+
+/** Returns a function that finds the rows within the bounds of a predicate by binary search. */
+export function indexRows<Item extends { readonly name: string }>(
+  rows: readonly Item[],
+): (selects: Predicate) => readonly Item[] {
+  const sortBy = (order: Order, some: readonly Item[]) =>
+    some.toSorted((a, b) => (order(a.name) < order(b.name) ? -1 : 1));
+  const byText = sortBy(String, rows);
+  const bySize = sortBy(
+    Number,
+    rows.filter(({ name }) => !Number.isNaN(Number(name))),
+  );
+  return ({ bounds: [low, high] = [null, null] }) => {
+    const isNumeric = typeof (low ?? high) === "number";
+    const sorted = isNumeric ? bySize : byText;
+    const at = (i: number): string | number => (isNumeric ? Number(sorted[i]!.name) : sorted[i]!.name);
+    return sorted.slice(
+      countWhile(sorted.length, (i) => low !== null && at(i) < low),
+      countWhile(sorted.length, (i) => high === null || at(i) <= high),
+    );
+  };
 }
 
 function parseCondition(condition: Json): Predicate | null {
@@ -62,16 +148,29 @@ export function parseRows(answer: Json): readonly Row[] | null {
 /** 1 and "1" are the same key. */
 export const nameKey = (key: Json): string => (typeof key === "string" ? key : JSON.stringify(key));
 
+const SCANS = "[from, to], [from, to, limit] or {from, to, limit, descending}, with null for no bound or limit";
+const CONDITIONS = "true, [=, value], [<, n], [>, n] or [mod, m, rest]";
+
 /** Why a read of rows cannot be judged; null if it can. */
 export function findPredicateProblem(name: string, argument: Json, answer: Json): string | null {
-  const what = `${name} ${canonical(argument)}`;
-  if (parsePredicate(name, argument) === null)
-    return `${what}: expected ${name === "scan" ? "[from, to]" : "true, [=, value], [<, n], [>, n] or [mod, m, rest]"}`;
+  const describe = (problem: string): string => `${name} ${canonical(argument)}${problem}`;
+  const scan = name === "scan" ? parseScan(argument) : null;
+  if ((name === "scan" ? scan : parseCondition(argument)) === null)
+    return describe(`: expected ${name === "scan" ? SCANS : CONDITIONS}`);
   const rows = parseRows(answer);
   if (rows === null)
-    return `${what} returned ${canonical(answer).slice(0, 60)}, expected values by key ({} if there are none)`;
-  const end = name === "scan" && isArray(argument) && argument[1] !== null ? nameKey(argument[1]!) : null;
-  return rows.some(([key]) => key === end)
-    ? `${what} returned its upper bound: if ranges include it, record the key after it as the bound`
+    return describe(` returned ${canonical(answer).slice(0, 60)}, expected values by key ({} if there are none)`);
+  if (scan === null || scan.isReversed) return null;
+  const { low, high } = scan;
+  if (high !== null && rows.some(([key]) => key === nameKey(high)))
+    return describe(" returned its upper bound: if ranges include it, record the key after it as the bound");
+  if ((low === null) === (high === null) || rows.length === 0) return null;
+  // With only one bound, the argument does not show whether the bounds are reversed.
+  const isInside = selectKeys({ ...scan, limit: null }, []);
+  const isOpposite = rows.every(([key, value]) => !isInside(key, value) || key === nameKey(low));
+  return isOpposite && rows.some(([key]) => key !== nameKey(low))
+    ? describe(
+        " returned only rows on the other side of its bound: if it is descending, record it as {from, to, limit, descending} with the lower bound as from",
+      )
     : null;
 }

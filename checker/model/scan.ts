@@ -4,31 +4,65 @@
  */
 
 import { isArray } from "../base/json.js";
+import { addTo } from "../base/lists.js";
+import { memoize } from "../base/memoize.js";
+import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { copyOperation, type Operation } from "../history/operation.js";
 import { isSameValue, operationIdentity } from "./answer.js";
 import { INCONSISTENT, markBuiltIn, type Model } from "./model.js";
-import { parsePredicate, parseRows, type Predicate, type Row } from "./predicate.js";
-import { MODEL_OPERATIONS, signatureOf } from "./signatures.js";
+import { indexRows, parsePredicate, parseRows, type Predicate, type Row } from "./predicate.js";
+import { answerOf, MODEL_OPERATIONS, signatureOf } from "./signatures.js";
 
-/** The keys that have a value. */
-type State = { readonly [key: string]: Json };
+/** The value of each key, by its number; null if it is missing. */
+type State = readonly Json[];
 
 export const isScan = ({ f }: Operation): boolean => f === "scan";
 
 /** `Model.problem` has validated both. */
-const rangeOf = (scan: Operation): Predicate => parsePredicate("scan", scan.value)!;
-const rowsOf = (scan: Operation): readonly Row[] => (scan.type === "ok" ? parseRows(scan.result)! : []);
+const rowsOf = memoize((scan: Operation): readonly Row[] => (scan.type === "ok" ? parseRows(scan.result)! : []));
+const rangeOf = memoize((scan: Operation): Predicate => parsePredicate("scan", scan.value, rowsOf(scan))!);
+
+/** Returns a function that lists those of `names` that a scan selects. */
+function indexKeys(names: Iterable<string>): (scan: Operation) => readonly string[] {
+  const findRows = indexRows(Array.from(names, (name) => ({ name })));
+  return (scan) => {
+    const selects = rangeOf(scan);
+    return findRows(selects)
+      .map(({ name }) => name)
+      .filter((name) => selects(name, true));
+  };
+}
 
 /** `Model.partition`: null for scans and the keys in their ranges. */
 export function partitionByScans(operations: readonly Operation[]): (op: Operation) => string | null {
-  const ranges = [...new Map(operations.filter(isScan).map((scan) => [JSON.stringify(scan.value), scan])).values()].map(
-    rangeOf,
-  );
-  if (ranges.length === 0) return ({ key }) => key;
-  const keys = new Set(operations.flatMap(({ key }) => key ?? []));
-  const free = new Set([...keys].filter((key) => !ranges.some((selects) => selects(key, true))));
+  const scans = operations.filter(isScan);
+  if (scans.length === 0) return ({ key }) => key;
+  const free = new Set(operations.flatMap(({ key }) => key ?? []));
+  const listKeys = indexKeys(free);
+  for (const scan of scans) for (const key of free.size === 0 ? [] : listKeys(scan)) free.delete(key);
   return (op) => (!isScan(op) && free.has(op.key!) ? op.key : null);
+}
+
+const listElements = (op: Operation): readonly string[] => (isScan(op) ? rowsOf(op).map(([key]) => key) : [op.key!]);
+
+/** The operations of each key, in which a scan is a get of each key that it selects or returned. `rows`: as in `createScannedKv`. */
+export function projectToKeys(
+  operations: readonly Operation[],
+  rows: readonly string[],
+): ReadonlyMap<string, readonly Operation[]> {
+  const listKeys = indexKeys(new Set([...rows, ...operations.flatMap(listElements)]));
+  const byKey = new Map<string, Operation[]>();
+  for (const op of operations) {
+    if (!isScan(op)) {
+      addTo(byKey, op.key!, op);
+      continue;
+    }
+    const returned = new Map(rowsOf(op));
+    for (const key of listKeys(op))
+      addTo(byKey, key, copyOperation(op, { f: "get", key, value: null, result: returned.get(key) ?? null }));
+  }
+  return byKey;
 }
 
 /** `modelOf`: the model of one key, with its initial value. `rows`: keys with an initial value, which no operation may name. */
@@ -37,45 +71,76 @@ export function createScannedKv(
   modelOf: (key: string) => Model,
   rows: readonly string[],
 ): Model<State> {
-  const elements = (op: Operation): readonly string[] => (isScan(op) ? rowsOf(op).map(([key]) => key) : [op.key!]);
+  const keys = [...new Set([...rows, ...operations.flatMap(listElements)])].sort();
+  const numbers = new Map(keys.map((key, number) => [key, number]));
+  const listKeys = indexKeys(keys);
   const kv = modelOf("");
-  const init = toState([...new Set([...rows, ...operations.flatMap(elements)])].map((key) => [key, modelOf(key).init]));
-  const restrict = (op: Operation, kept: ReadonlySet<string>): Operation | null => {
-    if (!isScan(op)) return kept.has(op.key!) ? op : null;
-    const rows = rowsOf(op).filter(([key]) => kept.has(key));
-    return rows.length === rowsOf(op).length
-      ? op
-      : copyOperation(op, { result: isArray(op.result) ? rows : Object.fromEntries(rows) });
-  };
+  const init = keys.map((key) => modelOf(key).init);
+  // What a scan with a limit selects depends on all of its rows, also after `restrict` has removed some.
+  const originals = new Map(operations.filter(isScan).map((scan) => [scan.invoked, scan]));
+  /** The values that a scan requires, by the numbers of their keys. null if it returned a row twice, or one that it does not select. */
+  const listRequired = memoize((scan: Operation) => {
+    const returned = new Map(rowsOf(scan));
+    const required = listKeys(originals.get(scan.invoked)!).map((key) => ({
+      number: numbers.get(key)!,
+      value: returned.get(key) ?? null,
+    }));
+    return required.filter(({ value }) => value !== null).length === rowsOf(scan).length ? required : null;
+  });
+  const restrict = (op: Operation, kept: ReadonlySet<string>): Operation | null =>
+    isScan(op) ? restrictScan(op, kept) : kept.has(op.key!) ? op : null;
   return markBuiltIn({
     name: "scanned kv",
     init,
     operations: MODEL_OPERATIONS.kv,
     step(state, op) {
-      if (isScan(op)) return op.type !== "ok" || isAnswer(state, op) ? state : INCONSISTENT;
-      const held = Object.hasOwn(state, op.key!) ? state[op.key!]! : null;
-      const after = kv.step(held, op);
+      if (isScan(op)) {
+        const isAnswer = listRequired(op)?.every(({ number, value }) => isSameValue(state[number]!, value));
+        return op.type !== "ok" || isAnswer === true ? state : INCONSISTENT;
+      }
+      const number = numbers.get(op.key!)!;
+      const after = kv.step(state[number]!, op);
       if (after === INCONSISTENT) return after;
-      return after === held ? state : toState(Object.entries({ ...state, [op.key!]: after }));
+      return after === state[number] ? state : state.with(number, after);
     },
+    show: (state) =>
+      Object.fromEntries(keys.map((key, number) => [key, state[number]!]).filter(([, value]) => value !== null)),
     effect: (op) => (kv.effect(op) === "read" ? "read" : "update"),
-    identity: (op) => `${JSON.stringify(op.key)} ${operationIdentity(op)}`,
+    replacesKey: (op) => kv.effect(op) === "blind",
+    // A write of unknown outcome explains nothing if nobody returned its value, and no other update can have built on it.
+    prepare(some) {
+      const uncertain = some.filter((op) => op.type !== "ok" && kv.effect(op) === "blind");
+      if (uncertain.length === 0) return { operations: some };
+      const isUpdate = (op: Operation): boolean =>
+        !isScan(op) && kv.effect(op) !== "blind" && answerOf(op.f) !== "value";
+      const updated = new Set(some.filter(isUpdate).map(({ key }) => key));
+      // A get returns the empty text for a missing key.
+      const nameRow = (key: string | null, value: Json): string => canonical([key, value === "" ? null : value]);
+      const seen = new Set<string>();
+      for (const op of some) {
+        if (isScan(op)) for (const { number, value } of listRequired(op) ?? []) seen.add(nameRow(keys[number]!, value));
+        else if (answerOf(op.f) === "value") seen.add(nameRow(op.key, op.result));
+      }
+      const unseen = new Set(
+        uncertain.filter(
+          (op) => !updated.has(op.key) && !seen.has(nameRow(op.key, op.f === "delete" ? null : op.value)),
+        ),
+      );
+      return { operations: some.filter((op) => !unseen.has(op)) };
+    },
+    identity: (op) => (isScan(op) ? `${op.invoked}` : `${JSON.stringify(op.key)} ${operationIdentity(op)}`),
     // Without its operations, a key would keep its initial value, which scans would have to return.
-    ...(Object.keys(init).length === 0 ? { elements, restrict } : {}),
+    ...(init.every((value) => value === null) ? { elements: listElements, restrict } : {}),
     problem: () => null,
   });
 }
 
-const toState = (rows: readonly Row[]): State =>
-  Object.fromEntries(rows.filter(([, value]) => value !== null).sort(([a], [b]) => (a < b ? -1 : 1)));
-
-/** The order of the rows does not matter, but none may be there twice. */
-function isAnswer(state: State, scan: Operation): boolean {
-  const [selects, rows] = [rangeOf(scan), rowsOf(scan)];
-  const held = Object.entries(state).filter(([key, value]) => selects(key, value));
-  if (held.length !== rows.length) return false;
-  const returned = new Map(rows);
-  return held.every(([key, value]) => isSameValue(returned.get(key) ?? null, value));
+/** The same scan with only the rows of the keys in `kept`. */
+export function restrictScan(scan: Operation, kept: ReadonlySet<string>): Operation {
+  const left = rowsOf(scan).filter(([key]) => kept.has(key));
+  return left.length === rowsOf(scan).length
+    ? scan
+    : copyOperation(scan, { result: isArray(scan.result) ? left : Object.fromEntries(left) });
 }
 
 /** Whether a scan lacks a row that one of the operations wrote, or has one that was deleted. */

@@ -362,3 +362,10 @@ describe("a revision that the store returned", () => {
     expect(verdictOf(calls(put(1, 0), put(2, 1), get(2, 2)), "version=revision")).toBe("valid");
   });
 });
+
+test("a scan with a field that may be its limit is not accused of missing rows", () => {
+  const scan = { op: "scan", value: ["a", "z"], result: { a: 1 }, count: 1 };
+  const text = calls({ op: "init", value: { a: 1, b: 2 } }, scan);
+  expect(verdictOf(text)).toMatch(/^refused: the verdict may depend on count/);
+  expect(verdictOf(text, "ignore=count")).toBe("invalid");
+});

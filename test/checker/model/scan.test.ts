@@ -1,12 +1,15 @@
 /** Range scans of a key-value store. */
 
-import { expect, test } from "vitest";
-import { checkHistory } from "../../../checker/check-history.js";
+import { describe, expect, test } from "vitest";
+import { checkHistory, loadHistory } from "../../../checker/check-history.js";
+import { checkIsolation } from "../../../checker/check-isolation.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
+import { canonical } from "../../../checker/history/canonical.js";
 import type { Json } from "../../../checker/history/event.js";
 import { endOf, type Operation } from "../../../checker/history/operation.js";
+import { fromOperations } from "../../../checker/history/transactions.js";
 import { chooseSeed, rounds } from "../../rounds.js";
-import { inTurn } from "../history/in-turn.js";
+import { events, inTurn } from "../history/in-turn.js";
 import { draws } from "../staleness/draws.js";
 
 const judge = (...operations: string[]) => checkHistory(inTurn(...operations)).verdict;
@@ -30,66 +33,227 @@ test("a row that a scan misses is a phantom", () => {
   ]);
 });
 
-type Store = { readonly [key: string]: Json };
+describe("after puts of a, b, c and d", () => {
+  const puts = ["put [:a 1]", "put [:b 2]", "put [:c 3]", "put [:d 4]"];
 
-function execute(store: Store, { f, key, value }: Operation): readonly [Store, Json] {
-  if (f === "get") return [store, store[key!] ?? null];
-  if (f !== "scan") return [{ ...store, [key!]: value }, null];
-  const [from, to] = value as string[];
-  const rows = Object.entries(store).filter(([name, held]) => held !== null && name >= from! && name < to!);
-  return [store, Object.fromEntries(rows.sort(([a], [b]) => a.localeCompare(b)))];
-}
-
-/** Tries every order. */
-const hasOrder = (store: Store, left: readonly Operation[]): boolean =>
-  left.every(({ type }) => type === "info") ||
-  left.some((op) => {
-    const [after, answer] = execute(store, op);
-    if (left.some((other) => endOf(other) < op.invoked)) return false;
-    return (
-      (op.type === "info" || JSON.stringify(answer) === JSON.stringify(op.result)) &&
-      hasOrder(
-        after,
-        left.filter((other) => other !== op),
-      )
-    );
+  test.each([
+    ["[:a :z 2]", "[[:a 1] [:b 2]]", "valid"],
+    ["[:a :z 2]", "[[:a 1] [:c 3]]", "invalid"],
+    ["[:a :z 2]", "[[:b 2] [:c 3]]", "invalid"],
+    ["[:a :z 2]", "[[:a 1]]", "invalid"],
+    ["[:a :z 2]", "[[:a 1] [:b 2] [:c 3]]", "invalid"],
+    ["[:a :z 2]", "[[:d 4] [:c 3]]", "valid"],
+    ["[:a :z 0]", "[]", "valid"],
+    ["[:c :z 0]", "[[:c 3] [:d 4]]", "valid"],
+    ["{:to :d :limit 2 :descending true}", "[[:c 3] [:b 2]]", "valid"],
+    ["{:to :d :limit 2 :descending true}", "[[:b 2] [:a 1]]", "invalid"],
+    ["[:z :0]", "[[:d 4] [:c 3] [:b 2] [:a 1]]", "valid"],
+    ["[:z :0]", "[[:d 4] [:b 2] [:a 1]]", "invalid"],
+    ["[:z :0 1]", "[[:d 4]]", "valid"],
+    ["[:z :0 1]", "[[:c 3]]", "invalid"],
+    // Stores differ in which of two reversed bounds they include, and some return nothing.
+    ["[:c :a]", "[[:c 3] [:b 2]]", "valid"],
+    ["[:c :a]", "[[:b 2] [:a 1]]", "valid"],
+    ["[:c :a]", "[]", "valid"],
+    ["[:c :a]", "[[:c 9] [:b 2]]", "invalid"],
+    ["[:c :a]", "[[:d 4] [:c 3] [:b 2]]", "invalid"],
+  ])("scan %s returning %s is %s, also in a transaction", (range, rows, status) => {
+    expect(judge(...puts, `scan ${range} -> ${rows}`).status).toBe(status);
+    const insert = "txn [[:w :a 1] [:w :b 2] [:w :c 3] [:w :d 4]]";
+    expect(judge(insert, `txn [[:scan ${range} nil]] -> [[:scan ${range} ${rows}]]`).status).toBe(status);
   });
 
-test("histories with scans are linearizable exactly if some order explains them", () => {
+  test.each([
+    [
+      "{:from :a :reverse true :count 1}",
+      "[[:d 4]]",
+      "expected [from, to], [from, to, limit] or {from, to, limit, descending}",
+    ],
+    ['[:c ""]', "[[:c 3] [:d 4]]", "with null for no bound"],
+    ["[:a :z -1]", "[]", "expected [from, to]"],
+    ["[:c nil]", "[[:c 3] [:b 2] [:a 1]]", "if it is descending"],
+    ["[nil :b]", "[[:d 4] [:c 3]]", "if it is descending"],
+  ])("scan %s returning %s accuses nobody, and says how to record it", (range, rows, advice) => {
+    const { status, because } = judge(...puts, `scan ${range} -> ${rows}`);
+    expect(status).toBe("unknown");
+    expect(because).toContain(advice);
+  });
+});
+
+test("a scan with a limit and without bounds may sort numbers by size or as texts", () => {
+  const after = (rows: string) => judge("put [8 1]", "put [9 1]", "put [10 1]", `scan [nil nil 1] -> ${rows}`).status;
+  expect([after("{8 1}"), after("{10 1}"), after("{9 1}")]).toEqual(["valid", "valid", "invalid"]);
+});
+
+describe("however many operations timed out,", () => {
+  const keys = Array.from({ length: 30 }, (_, i) => `k${i}`);
+  const timeOut = (client: number, operation: string): string =>
+    events(`${client} invoke ${operation}`, `${client} info ${operation}`);
+  const timeouts = keys.flatMap((key, i) => [
+    timeOut(100 + i, `put [:${key} 1]`),
+    timeOut(200 + i, `delete [:${key} nil]`),
+  ]);
+  const check = (...parts: string[]) =>
+    checkLinearizable(
+      loadHistory([...timeouts, inTurn("put [:a 0]", "delete [:a nil]"), ...parts].join("\n")).history,
+      { stepsMax: 100_000 },
+    );
+
+  test.each([
+    ["is stale", [inTurn("put [:a 1]", "put [:a 2]", "scan [nil nil] -> {:a 1}")]],
+    ["misses a row", [inTurn("put [:a 1]", "scan [nil nil] -> {}")]],
+    [
+      "misses a row that was read",
+      [timeOut(1, "put [:a 1]"), inTurn("get [:a nil] -> [:a 1]", "scan [nil nil] -> {}")],
+    ],
+    [
+      "repeats an overwritten row",
+      [timeOut(1, "put [:a 1]"), inTurn("scan [nil nil] -> {:a 1}", "put [:a 2]", "scan [nil nil] -> {:a 1}")],
+    ],
+  ])("a scan that %s is found without a search", (_, parts) => {
+    const { status, details } = check(...parts);
+    expect([status, details.steps]).toEqual(["invalid", 0]);
+    expect(details.counterexamples[0]!.operations.length).toBeLessThanOrEqual(4);
+  });
+
+  test("a scan that saw its keys at different moments is found near its place", () => {
+    const busy = keys.flatMap((key) => [`put [:${key} 2]`, `get [:${key} nil] -> [:${key} 2]`, `put [:${key} 3]`]);
+    const torn = [events("1 invoke scan [:a :c]"), inTurn("put [:a 1]", "put [:b 1]"), events("1 ok scan {:b 1}")];
+    expect(check(inTurn("scan [nil nil] -> {}", ...busy), ...torn).status).toBe("invalid");
+  });
+});
+
+type Store = { readonly [key: string]: Json };
+type Range = {
+  readonly from: string;
+  readonly to: string;
+  readonly limit: number | null;
+  readonly descending: boolean;
+};
+type Request = Pick<Operation, "f" | "key" | "value">;
+
+function execute(store: Store, { f, key, value }: Request): readonly [Store, Json] {
+  const held = store[key!] ?? null;
+  if (f === "get") return [store, held];
+  if (f === "append") return [{ ...store, [key!]: `${(held as string | null) ?? ""}${value as string}` }, null];
+  if (f === "cas") {
+    const [from, to] = value as string[];
+    return held === from ? [{ ...store, [key!]: to! }, true] : [store, false];
+  }
+  if (f !== "scan") return [{ ...store, [key!]: value }, null];
+  const { from, to, limit, descending } = value as Range;
+  const names = Object.keys(store)
+    .filter((name) => store[name] !== null && name >= from && name < to)
+    .sort();
+  return [
+    store,
+    (descending ? names.reverse() : names).slice(0, limit ?? undefined).map((name) => [name, store[name]!]),
+  ];
+}
+
+/** Tries every order. `steps`: the requests of an operation, each with its answer. */
+function hasOrder(
+  operations: readonly Operation[],
+  listSteps = (op: Operation): readonly (Request & Pick<Operation, "result">)[] => [op],
+): boolean {
+  const tried = new Set<string>();
+  const canContinue = (store: Store, left: readonly Operation[]): boolean => {
+    if (left.every(({ type }) => type === "info")) return true;
+    const name = canonical([store, left.map(({ invoked }) => invoked)]);
+    if (tried.has(name)) return false;
+    tried.add(name);
+    const due = Math.min(...left.map(endOf));
+    return left.some((op) => {
+      if (op.invoked > due) return false;
+      let after = store;
+      for (const step of listSteps(op)) {
+        const [next, answer] = execute(after, step);
+        if (op.type === "ok" && canonical(answer) !== canonical(step.result)) return false;
+        after = next;
+      }
+      return canContinue(
+        after,
+        left.filter((other) => other !== op),
+      );
+    });
+  };
+  return canContinue({}, operations);
+}
+
+/** Operations that overlap their neighbours. `wrong`: the share that is answered from an older state. */
+function drawOperations(
+  draw: () => number,
+  { length, names, wrong }: { length: number; names: readonly string[]; wrong: number },
+): Operation[] {
+  const pick = <Item>(...items: Item[]): Item => items[Math.floor(draw() * items.length)]!;
+  const stores: Store[] = [{}];
+  return Array.from({ length }, (_, i): Operation => {
+    const f = pick(...names);
+    const range = { from: pick("a", "b"), to: pick("c", "d"), limit: pick(null, 1, 2), descending: pick(false, true) };
+    const text = pick("x", "y", `v${i}`);
+    const value = { scan: range, put: text, append: text, cas: [pick("x", "y"), text] }[f] ?? null;
+    const request = { f, key: f === "scan" ? null : pick("a", "b", "c"), value };
+    const type = draw() < 0.7 / length + 0.02 ? "info" : "ok";
+    const seen = draw() < wrong ? pick(...stores.slice(-6)) : stores.at(-1)!;
+    stores.push(execute(stores.at(-1)!, request)[0]);
+    return {
+      ...request,
+      process: i,
+      type,
+      result: type === "ok" ? execute(seen, request)[1] : null,
+      invoked: 100 * i,
+      completed: 100 * (i + pick(0, 0, 1, 2)) + i + 1,
+      invokedTime: 0,
+      completedTime: 0,
+      node: null,
+      error: null,
+      siblings: null,
+    };
+  });
+}
+
+const OF_ROWS = ["put", "put", "delete", "get", "scan", "scan"];
+
+test.each([
+  ["short histories with scans", 4000, { length: 7, names: OF_ROWS, wrong: 0.4 }],
+  ["long histories with scans", 400, { length: 70, names: OF_ROWS, wrong: 0.04 }],
+  [
+    "long histories with scans, appends and cas",
+    400,
+    { length: 70, names: [...OF_ROWS, "append", "cas"], wrong: 0.04 },
+  ],
+  ["long histories of single keys", 200, { length: 99, names: ["put", "get", "get", "append", "cas"], wrong: 0.04 }],
+])("%s are linearizable exactly if some order explains them", (_, count, shape) => {
   const seed = chooseSeed("scans");
   const draw = draws(seed);
-  const pick = <Item>(...items: Item[]): Item => items[Math.floor(draw() * items.length)]!;
   const counts = { valid: 0, invalid: 0, unknown: 0 };
-  for (let round = 0; round < rounds(3000); round++) {
-    const stores: Store[] = [{}];
-    const operations = Array.from({ length: 7 }, (_, i): Operation => {
-      const f = pick("put", "put", "delete", "get", "scan", "scan");
-      const value = f === "scan" ? [pick("a", "b"), pick("c", "d")] : f === "put" ? pick(1, 2) : null;
-      const events = {
-        invoked: 10 * i,
-        completed: 10 * (i + pick(0, 0, 1, 2)) + i + 1,
-        invokedTime: 0,
-        completedTime: 0,
-      };
-      const type = draw() < 0.1 ? "info" : "ok";
-      const op = {
-        process: i,
-        f,
-        key: f === "scan" ? null : pick("a", "b", "c"),
-        type,
-        value,
-        result: null,
-        ...events,
-        node: null,
-        error: null,
-        siblings: null,
-      } as const;
-      stores.push(execute(stores.at(-1)!, op)[0]);
-      return { ...op, result: type === "ok" ? execute(draw() < 0.4 ? pick(...stores) : stores.at(-1)!, op)[1] : null };
-    });
-    const { status } = checkLinearizable({ operations, faults: [], events: 100 }, { model: "kv" });
+  for (let round = 0; round < rounds(count); round++) {
+    const operations = drawOperations(draw, shape);
+    const { status } = checkLinearizable({ operations, faults: [], events: 11_000 }, { model: "kv" });
     counts[status]++;
-    expect(status, `seed ${seed}, round ${round}`).toBe(hasOrder({}, operations) ? "valid" : "invalid");
+    expect(status, `seed ${seed}, round ${round}`).toBe(hasOrder(operations) ? "valid" : "invalid");
   }
-  expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(200));
+  expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(count) / 15);
+});
+
+test("transactions with scans are strict serializable exactly if some order explains them", () => {
+  const seed = chooseSeed("scans in transactions");
+  const draw = draws(seed);
+  const counts = { valid: 0, invalid: 0, unknown: 0 };
+  for (let round = 0; round < rounds(1500); round++) {
+    const steps = drawOperations(draw, { length: 8, names: ["put", "put", "delete", "scan", "scan"], wrong: 0.3 });
+    const pairs = steps.filter((_, i) => i % 2 === 0).map((op): Operation => ({ ...op, type: "ok" }));
+    // The answers of steps with an unknown outcome were not drawn.
+    const listSteps = ({ process }: Operation) => steps.slice(process, process + 2).filter(({ type }) => type === "ok");
+    const operations = pairs.map((op) => {
+      const value = listSteps(op).map((step) =>
+        step.f === "scan" ? ["scan", step.value, step.result] : ["w", step.key, step.value],
+      );
+      return { ...op, f: "txn", key: null, value, result: value };
+    });
+    const { status } = checkIsolation(fromOperations(operations, "rw-register"), { workload: "rw-register" });
+    counts[status]++;
+    expect(status, `seed ${seed}, round ${round}`).toBe(hasOrder(pairs, listSteps) ? "valid" : "invalid");
+  }
+  expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(100));
 });

@@ -1,0 +1,64 @@
+/**
+ * Checks the keys that scans cover. Each key is first checked by itself, with the scans as reads of it, because most wrong scans
+ * are wrong about a single key, and a key alone has much faster algorithms. Only a violation there counts: a scan must also
+ * see all its keys at the same moment, which the search of the whole object decides.
+ */
+
+import type { RemainingSteps } from "../base/minimize.js";
+import { formatShort, shownOperation } from "../counterexample/counterexample.js";
+import { clientOf, type Operation } from "../history/operation.js";
+import type { Model } from "../model/model.js";
+import { isScan, restrictScan, showsPhantom } from "../model/scan.js";
+import type { Counterexample } from "./details.js";
+import type { KeyCheck } from "./key-check.js";
+import { ObjectKey } from "./object-key.js";
+
+export class ScannedKeys extends ObjectKey {
+  readonly #operations: readonly Operation[];
+  /** The checks of single keys that have not found an order. */
+  #singles: readonly KeyCheck[];
+
+  /** `singles`: the checks of the operations that `projectToKeys` returns. */
+  constructor(model: Model<unknown>, operations: readonly Operation[], singles: readonly KeyCheck[]) {
+    super(model, null, operations);
+    this.#operations = operations;
+    this.#singles = singles;
+    this.#collectAnswers();
+  }
+
+  override search(stepsMax: number): void {
+    for (const single of this.#singles) {
+      const before = single.steps;
+      single.search(Math.ceil(stepsMax / 2 / this.#singles.length));
+      this.steps += single.steps - before;
+    }
+    this.#collectAnswers();
+    if (this.isOpen) super.search(this.#singles.length === 0 ? stepsMax : Math.ceil(stepsMax / 2));
+  }
+
+  #collectAnswers(): void {
+    this.#singles = this.#singles.filter(({ answer, isOpen }) => isOpen || answer === "invalid");
+    if (!this.#singles.some(({ answer }) => answer === "invalid")) return;
+    this.answer = "invalid";
+    this.isOpen = false;
+  }
+
+  override explain(budget: RemainingSteps): Counterexample {
+    const single = this.#singles.find(({ answer }) => answer === "invalid");
+    if (single === undefined) return super.explain(budget);
+    const example = single.explain(budget);
+    const key = single.key!;
+    const named = new Set(example.operations.map(({ invoked }) => invoked));
+    const operations = this.#operations.filter(({ invoked }) => named.has(invoked));
+    const scans = operations
+      .filter(isScan)
+      .map((scan) => `; client ${clientOf(scan)} read it with a scan of ${formatShort(scan.value)}`);
+    return {
+      ...example,
+      because: example.because + scans.join(""),
+      operations: operations.map((op) => shownOperation(isScan(op) ? restrictScan(op, new Set([key])) : op)),
+      pattern: showsPhantom(operations) ? "phantom" : example.pattern,
+      only: [key],
+    };
+  }
+}
