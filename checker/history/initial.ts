@@ -1,12 +1,22 @@
 /** Initial values of registers other than null. */
 
 import { isObject, type JsonObject } from "../base/json.js";
+import { isPut } from "../model/kv.js";
 import { nameKey } from "../model/predicate.js";
 import type { Json } from "./event.js";
-import type { History } from "./operation.js";
+import { endOf, type History } from "./operation.js";
 import { canonical } from "./canonical.js";
 import type { Doubt } from "./doubts.js";
-import { columnsOf, FAIL, historyOf, NEVER, NO_KEY, OK, type OperationColumns } from "./operation-columns.js";
+import {
+  columnsOf,
+  FAIL,
+  historyOf,
+  NEVER,
+  NO_KEY,
+  OK,
+  type OperationColumns,
+  withUnknownOutcome,
+} from "./operation-columns.js";
 import { answerOf } from "../model/signatures.js";
 import { transactionsOf } from "./transactions.js";
 import { NULL } from "./values.js";
@@ -183,6 +193,20 @@ function findObservations(history: History): readonly Observation[] {
 export const observedInitial = (history: History): ReadonlyMap<string | null, Json> =>
   new Map(findObservations(history).flatMap(({ key, value }) => (value === null ? [] : [[key, value] as const])));
 
+/** The rows whose answers may depend on an initial value: they began before a write had replaced it. */
+function listEarlyAnswers({ operations }: History): readonly number[] {
+  const replaced = new Map<string | null, number>();
+  const findReplacement = (key: string | null): number => replaced.get(key) ?? Number.POSITIVE_INFINITY;
+  for (const op of operations)
+    if (op.type === "ok" && isPut(op)) replaced.set(op.key, Math.min(findReplacement(op.key), endOf(op)));
+  // An operation that was refused counts as failed, but has an answer too.
+  return operations.flatMap((op, row) =>
+    answerOf(op.f) !== "none" && (op.type === "ok" || op.result === false) && op.invoked < findReplacement(op.key)
+      ? row
+      : [],
+  );
+}
+
 /** What stores return for a key that exists and was never written. */
 export const ZEROS: ReadonlySet<string> = new Set(["0", '""', '"0"', "false", "[]", "{}"]);
 
@@ -194,7 +218,7 @@ export const ZEROS: ReadonlySet<string> = new Set(["0", '""', '"0"', "false", "[
  */
 export const doubtInitial = (proof: readonly number[]): Doubt => ({
   refuses: false,
-  lenient(history) {
+  lenient(history, judge) {
     const transactions = transactionsOf(history);
     if (transactions?.workload === "list-append") return null;
     const observations: readonly Observation[] =
@@ -207,6 +231,17 @@ export const doubtInitial = (proof: readonly number[]): Doubt => ({
     for (let row = 0; row < count; row++) if (events.has(invoked[row]!)) accused.add(keys[key[row]!] ?? null);
     const first = shown.find((one) => transactions !== null || accused.has(one.key));
     if (first === undefined) return null;
+    // Keys with an initial value have slower checks, which a violation that needs no early answer can do without.
+    const early = transactions === null ? listEarlyAnswers(history) : null;
+    if (early?.every((row) => !events.has(invoked[row]!)) === true) {
+      const verdicts = judge(withUnknownOutcome(history, early));
+      if (
+        verdicts.some(
+          ({ checker, witness }) => checker === "linearizable" && witness.some((event) => events.has(event)),
+        )
+      )
+        return null;
+    }
     const text = canonical(first.value);
     const isCommon = observations.every(({ value }) => canonical(value) === text);
     const option = !isCommon ? "observed" : /^[\w.-]+$/.test(text) ? text : `'${text.replaceAll("'", "\\u0027")}'`;

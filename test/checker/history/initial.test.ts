@@ -104,3 +104,13 @@ describe("a first operation init gives the initial rows", () => {
     );
   });
 });
+
+test("a violation that needs no early read stands, although a key may have had an initial value", () => {
+  const text = [
+    events("1 invoke put [:x :a]"),
+    inTurn("get [:x nil] -> [:x :a]"),
+    events("1 ok put [:x :a]"),
+    inTurn("put [:x :b]", "append [:x :c]", "get [:x nil] -> [:x :b]"),
+  ].join("\n");
+  expect(checkHistory(text)).toMatchObject({ verdict: { status: "invalid" }, notes: [] });
+});
