@@ -15,7 +15,14 @@ import type { Verdict } from "./verdict.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
 import type { KeyCheck, KeyResult } from "./linearizability/key-check.js";
 import { createKeyChecks } from "./check-keys.js";
-import { createExplainBudget, EXPLAINED_MAX, ROUND_STEPS, STEPS_MAX, mergeResults } from "./linearizability/merge.js";
+import {
+  countWork,
+  createExplainBudget,
+  EXPLAINED_MAX,
+  ROUND_STEPS,
+  STEPS_MAX,
+  mergeResults,
+} from "./linearizability/merge.js";
 import { choose, type ModelChoice } from "./linearizability/split.js";
 
 /** The model, and the limits of the search. */
@@ -24,6 +31,8 @@ export interface LinearizableOptions extends ModelChoice {
   readonly stepsMax?: number;
   /** Whether to look for counterexamples. Default: true. */
   readonly explain?: boolean;
+  /** Called as soon as a violation is proven, if the search for its counterexample may take a noticeable time. */
+  readonly onViolation?: () => void;
   /** Whether to list a legal order of each valid key, in `details.orders`. Default: false. */
   readonly order?: boolean;
 }
@@ -48,6 +57,7 @@ export function checkLinearizable(
   const explainedMax = options.explain === false ? 0 : EXPLAINED_MAX;
   const explained = new Set(checks.filter(({ answer }) => answer === "invalid").slice(0, explainedMax));
   const budget = createExplainBudget(checks);
+  if (explained.size > 0 && countWork(checks) > NOTICEABLE_STEPS) options.onViolation?.();
   const results = checks.map((check) => ({
     ...check.result,
     ...(options.order === true && check.answer === "valid" && { order: check.findOrder(stepsMax) }),
@@ -56,6 +66,8 @@ export function checkLinearizable(
   return mergeResults({ model: model.name, results: [...results, ...abandoned], stepsMax, problem: null });
 }
 
+/** After a verdict that took less work, the counterexample follows at once. */
+const NOTICEABLE_STEPS = 100_000;
 /** Steps of all keys together in which they take turns: about a second. */
 const SHARED_STEPS = 2_000_000;
 

@@ -10,6 +10,7 @@ import { NO_STEP } from "../linearizability/automaton.js";
 import type { SearchInput } from "../linearizability/levels.js";
 import type { Start } from "./orders.js";
 import { addTo } from "../base/lists.js";
+import type { RemainingSteps } from "../base/minimize.js";
 
 interface FrontierStep {
   /** The state is that directly after this event. */
@@ -28,18 +29,19 @@ const MOMENTS_MAX = 64;
 const STARTS_MAX = 4000;
 const STEPS_MAX = 500_000;
 
-/** null if the history has an order, or if there are too many states. */
-export function computeFrontier(input: SearchInput): Frontier | null {
+/** null if the history has an order, or if there are too many states for the budget. */
+export function computeFrontier(input: SearchInput, budget: RemainingSteps): Frontier | null {
   const { automaton, start, end } = input;
   const byEnd = Array.from(automaton.classOf, (_, i) => i)
     .filter((i) => end[i] !== Number.POSITIVE_INFINITY)
     .sort((a, b) => end[a]! - end[b]!);
-  const budget = { left: STEPS_MAX };
+  const before = budget.left;
+  const stepsMax = Math.min(STEPS_MAX, before);
   const moments: FrontierStep[] = [{ at: -1, starts: [{ state: 0, done: [] }] }];
   let [open, next, starts]: [number[], number, readonly Start[]] = [[], 0, moments[0]?.starts ?? []];
   for (const [passed, position] of byEnd.entries()) {
     // At this rate, the budget would run out long before the end.
-    if (STEPS_MAX - budget.left > STEPS_MAX * (0.1 + (2 * passed) / byEnd.length)) return null;
+    if (before - budget.left > stepsMax * Math.min(1, 0.1 + (2 * passed) / byEnd.length)) return null;
     const at = end[position]!;
     for (; next < automaton.classOf.length && start[next]! < at; next++) open.push(next);
     const after = advancePast(input, { starts, open, position, budget });
@@ -57,7 +59,7 @@ interface Passing {
   readonly starts: readonly Start[];
   readonly open: readonly number[];
   readonly position: number;
-  readonly budget: { left: number };
+  readonly budget: RemainingSteps;
 }
 
 /** The states after the completion of the operation at `position`. */
@@ -86,7 +88,7 @@ function advancePast(input: SearchInput, { starts, open, position, budget }: Pas
 }
 
 /** Removes states that allow nothing that another state does not allow as well. */
-function removeCovered(input: SearchInput, starts: readonly Start[], budget: { left: number }): readonly Start[] {
+function removeCovered(input: SearchInput, starts: readonly Start[], budget: RemainingSteps): readonly Start[] {
   const byState = new Map<number, Start[]>();
   for (const one of starts) {
     addTo(byState, one.state, one);

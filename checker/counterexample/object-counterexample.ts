@@ -41,7 +41,10 @@ interface Finding {
 export function explainObject(finding: Finding): Counterexample {
   const { key, prefix, model, shrunk, until, stuck } = finding;
   const { operations, withReads, isReduced } = shrunk;
-  const cut = operations.length <= (isTextKey(finding) ? SHORT_TEXT : SHORT) ? null : findShortestCut(model, withReads);
+  const cut =
+    operations.length <= (isTextKey(finding) ? SHORT_TEXT : SHORT)
+      ? null
+      : findShortestCut(model, withReads, finding.budget);
   const chosen = cut !== null && cutWeight(cut) < operations.length ? cut : cutAtStart(model, operations, until);
   if (chosen === null && stuck !== null && operations.length > LISTED_MAX) return explainStuck(finding, stuck);
   // Removing whole operations needs no mention. Reduced operations and states do, because they show only some elements.
@@ -127,7 +130,7 @@ function contextOf(model: Model<unknown>, cut: ObjectCut): Context {
   return {
     at: cut.at,
     starts: cut.starts.map(({ state, done }) => ({
-      state: state === LOST ? null : toJson(cut.input.automaton.stateOf(state)),
+      state: state === LOST ? null : (model.show ?? toJson)(cut.input.automaton.stateOf(state)),
       holds: names.stateOf(state),
       done: done.map(names.indexOf),
     })),

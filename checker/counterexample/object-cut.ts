@@ -11,9 +11,10 @@ import { isGet, isText, textOf } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
 import { type Automaton, LOST, ModelAutomaton, NO_STEP } from "../linearizability/automaton.js";
 import { countWhile } from "../base/lists.js";
+import type { RemainingSteps } from "../base/minimize.js";
 import { computeFrontier } from "./frontier.js";
 import type { SearchInput } from "../linearizability/levels.js";
-import { isRemovable } from "./object-shrink.js";
+import { FROM_START_MAX, isRemovable } from "./object-shrink.js";
 import { type OrdersQuery, findRelevantHidden, type Orders, exploreOrders, type Start } from "./orders.js";
 import { Search } from "../linearizability/search.js";
 
@@ -40,28 +41,38 @@ const REST_MAX = 40;
 const NODES_MAX = 2000;
 const MOMENTS_MAX = 24;
 const GROWTH_MAX = 12;
+/** What one explored order costs, in steps of a register. */
+const NODE_STEPS = 8;
 /** For larger cuts, operations that may come in between are only counted. */
 const LONG = 6;
-/** Nobody can follow the orders of more operations. */
-const FROM_START_MAX = 100;
 
-/** null if too many operations are open at once. */
-export function findShortestCut(model: Model<unknown>, operations: readonly Operation[]): ObjectCut | null {
+/** null if too many operations are open at once. Once the budget is used up, the best cut so far is the result. */
+export function findShortestCut(
+  model: Model<unknown>,
+  operations: readonly Operation[],
+  budget: RemainingSteps,
+): ObjectCut | null {
   const view = viewsOf(model, operations);
   const input = { automaton: view(null), start: operations.map((op) => op.invoked), end: operations.map(endOf) };
-  const frontier = computeFrontier(input);
+  const frontier = computeFrontier(input, budget);
   if (frontier === null) return null;
   const until = input.end[frontier.stuckAt]!;
   const late = { ...input, end: input.end.map((end) => (end > until ? Number.POSITIVE_INFINITY : end)) };
   const looks = operations.map((op) => isRemovable(model, op));
   const { stuckAt } = frontier;
+  const explore: Rest["explore"] = (seen, query) => {
+    const nodesMax = Math.min(NODES_MAX, budget.left / NODE_STEPS);
+    const orders = exploreOrders(seen, { ...query, nodesMax });
+    budget.left -= NODE_STEPS * (orders.answer === "unknown" ? Math.max(0, nodesMax) : orders.nodes.length);
+    return orders;
+  };
   const bestOf = (find: (rest: Rest) => Core | null): ObjectCut | null => {
     let best: ObjectCut | null = null;
     for (const { at, starts } of frontier.moments.slice(-MOMENTS_MAX).reverse()) {
       const rest = restOf(late, { at, until, starts });
-      if (rest.length > REST_MAX) break;
+      if (rest.length > REST_MAX || budget.left <= 0) break;
       if (starts.length > STARTS_MAX || (best !== null && starts.length >= cutWeight(best))) continue;
-      const core = find({ input: late, view, rest, free: rest.filter((i) => looks[i]), starts, stuckAt });
+      const core = find({ input: late, view, rest, free: rest.filter((i) => looks[i]), starts, stuckAt, explore });
       if (core === null) continue;
       const cut: ObjectCut = { ...core, operations, at, until, starts: core.orders.starts };
       if (best === null || cutWeight(cut) < cutWeight(best)) best = cut;
@@ -140,16 +151,18 @@ interface Rest {
   readonly free: readonly number[];
   readonly starts: readonly Start[];
   readonly stuckAt: number;
+  /** `exploreOrders` within the budget. */
+  readonly explore: (input: SearchInput, query: Omit<OrdersQuery, "nodesMax">) => Orders;
 }
 
 type Core = Pick<ObjectCut, "input" | "shown" | "beside" | "orders">;
 
 /** The fewest operations that have no order and are not affected by the others. */
-function coreOf({ input, view, rest, free, starts, stuckAt }: Rest): Core | null {
+function coreOf({ input, view, rest, free, starts, stuckAt, explore }: Rest): Core | null {
   const findCore = (shown: readonly number[]): { core: Core | null; missing: readonly number[] } => {
     const seen = { ...input, automaton: view(shown) };
-    const asked: OrdersQuery = { shown, starts, nodesMax: NODES_MAX };
-    const orders = exploreOrders(seen, asked);
+    const asked = { shown, starts };
+    const orders = explore(seen, asked);
     if (orders.answer !== "illegal") return { core: null, missing: [] };
     const hidden = rest.filter((i) => !shown.includes(i) && !free.includes(i));
     const missing = findRelevantHidden(seen, orders, { ...asked, hidden });
@@ -160,13 +173,13 @@ function coreOf({ input, view, rest, free, starts, stuckAt }: Rest): Core | null
 }
 
 /** The fewest operations that have no order, whichever of the others come in between. */
-function looseCoreOf({ input, view, rest, free, starts }: Rest): Core | null {
+function looseCoreOf({ input, view, rest, free, starts, explore }: Rest): Core | null {
   const findCore = (shown: readonly number[]): Core | null => {
     const beside = rest.filter((i) => !shown.includes(i) && !free.includes(i));
     const all = [...shown, ...beside].sort((a, b) => a - b);
     const end = Array.from(input.end, (one, i) => (beside.includes(i) ? Number.POSITIVE_INFINITY : one));
     const seen = { ...input, end, automaton: view(shown) };
-    const orders = exploreOrders(seen, { shown: all, starts, nodesMax: NODES_MAX });
+    const orders = explore(seen, { shown: all, starts });
     return orders.answer === "illegal" ? { input: seen, shown, beside, orders } : null;
   };
   const first = findCore(rest);

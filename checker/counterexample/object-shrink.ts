@@ -18,6 +18,9 @@ export interface ShrunkHistory {
   readonly withReads: readonly Operation[];
 }
 
+/** Nobody can follow the orders of more operations. */
+export const FROM_START_MAX = 100;
+
 type Piece =
   { readonly kind: "element"; readonly name: string } | { readonly kind: "operations"; readonly name: string };
 
@@ -36,9 +39,11 @@ export interface Proof {
 
 /**
  * `history` must be illegal. Shrinks a second time if operations were reduced, because a reduced operation may have become
- * a read.
+ * a read. A history that would stay too long to be shown from its start is left as it is, because each attempt costs a search.
  */
 export function shrinkObjectHistory(history: readonly Operation[], model: Model<unknown>, proof: Proof): ShrunkHistory {
+  const fixed = history.filter((op) => nameOf(model, op) === null && model.elements === undefined);
+  if (fixed.length > FROM_START_MAX) return { operations: history, withReads: history, only: null, isReduced: false };
   const first = shrinkOnce(history, model, proof);
   if (first.only === null) return first;
   const second = shrinkOnce(first.withReads, model, proof);

@@ -145,7 +145,7 @@ export const findPredecessor = (
 export function findRelevantHidden(
   input: SearchInput,
   orders: Orders,
-  asked: { hidden: readonly number[] } & OrdersQuery,
+  asked: { hidden: readonly number[] } & Omit<OrdersQuery, "nodesMax">,
 ): number[] {
   const { automaton } = input;
   const effectOf = (i: number): string => automaton.effects[automaton.classOf[i]!] ?? "update";

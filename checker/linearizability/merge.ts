@@ -11,13 +11,19 @@ export const STEPS_MAX = 40_000_000;
 export const ROUND_STEPS = 1000;
 export const EXPLAINED_MAX = 10;
 const LISTED_MAX = 100;
+/** Enough to find a minimal counterexample in a short history: a fraction of a second. */
+const SHORT_EXPLAIN_STEPS = 1_000_000;
+
+/** What the verdict cost, in steps: reading the operations, and the search. */
+export const countWork = (checks: readonly KeyCheck[]): number =>
+  checks.reduce((sum, { operations, steps }) => sum + 12 * operations + steps, 0);
 
 /**
  * The one budget for all counterexamples of a history: enough for any short one, and otherwise in proportion to what the
  * verdict cost, so that a violation is not much slower than a pass.
  */
 export const createExplainBudget = (checks: readonly KeyCheck[]): RemainingSteps => ({
-  left: checks.reduce((sum, { operations, steps }) => sum + 12 * operations + steps, 2_000_000),
+  left: SHORT_EXPLAIN_STEPS + countWork(checks),
 });
 
 interface Found {

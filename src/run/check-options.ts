@@ -39,7 +39,7 @@ export interface CheckCommandOptions {
   readonly initial: Initial | null;
   readonly mapping: MappingOptions;
   readonly availability: number | undefined;
-  readonly search: Pick<LinearizableOptions, "stepsMax" | "model">;
+  readonly search: Pick<LinearizableOptions, "stepsMax" | "model" | "onViolation">;
   /** The run, if `path` is a run directory; otherwise null. */
   readonly run: CheckedRun | null;
 }
@@ -63,7 +63,11 @@ export async function readCheckOptions(path: string, flags: CheckFlags, warn: Wa
     problems.push(invalidValue("--availability", flags.availability ?? "", "expected total, or a number from 0 to 1"));
   const initial = initialOf(flags.initial, problems);
   if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
+  const onViolation = () =>
+    warn("no order explains the operations as they were read; looking for a small counterexample");
   const search = {
+    // A run or an expectation may allow this.
+    ...(run === null && flags.expect === undefined ? { onViolation } : {}),
     ...(stepsMax === null ? {} : { stepsMax }),
     ...(model === null ? {} : { model }),
   };

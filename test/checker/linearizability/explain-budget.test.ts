@@ -40,8 +40,8 @@ test.each([1, 10])("explaining %i keys that cannot be shortened has one budget",
   const valid = countCalls(countUp(10_000 / keys, { keys }));
   const invalid = countCalls(countUp(10_000 / keys, { keys, stale: true }));
   expect([valid.status, invalid.status]).toEqual(["valid", "invalid"]);
-  // The part of the budget that any history gets is worth half a million steps of a model, with two calls each.
-  expect(invalid.calls).toBeLessThan(3 * valid.calls + 1e6);
+  // Each stage of an explanation asks the model about every operation a few times.
+  expect(invalid.calls).toBeLessThan(15 * valid.calls);
 });
 
 test("shrinking stops with its budget", () => {
@@ -59,4 +59,14 @@ test("models that nobody claims are left undecided if one pass exceeds the budge
     holds: [],
     violated: ["linearizable"],
   });
+});
+
+test("a violation in a long history is announced before it is explained", () => {
+  const countAnnouncements = (history: History): number => {
+    let count = 0;
+    checkLinearizable(history, { onViolation: () => count++ });
+    return count;
+  };
+  expect(countAnnouncements(countUp(5000, { stale: true }))).toBe(1);
+  expect(countAnnouncements(countUp(10, { stale: true }))).toBe(0);
 });
