@@ -48,6 +48,8 @@ export interface IsolationOptions {
   readonly consistency?: readonly string[];
   /** Steps that the search may take for each level. Default: a billion for a claim, up to a minute, and fewer for others. */
   readonly stepsMax?: number;
+  /** Nobody reads which other levels hold, so those that take long are left undecided. Default: false. */
+  readonly isBrief?: boolean;
 }
 
 const STEPS_MAX = 1e9;
@@ -150,7 +152,7 @@ const verdict = (
   observed: Observed,
   claimed: readonly Level[],
   empty: IsolationDetails,
-  { stepsMax: budget }: IsolationOptions,
+  { stepsMax: budget, isBrief = false }: IsolationOptions,
 ): Verdict<IsolationDetails> => {
   const { committed, findings, writers, missedOwnWrites } = observed;
   const levels = levelsShownBy(history);
@@ -160,6 +162,7 @@ const verdict = (
     claimed.some((claim) => claim.rule === level.rule && implies(level, claim));
   const decisions = decideAll(committed, {
     levels,
+    wanted: isBrief ? claimed : levels,
     known: knownViolations(observed),
     isNeeded: (level) => budget !== undefined || provesClaim(level),
     passesMax: informationalStepsMax(history) / (PASS_STEPS * history.mopKind.length),

@@ -82,6 +82,8 @@ export interface Questions {
   /** Whether a level says something about a claim. The others share `passesMax` searches for an order of commits. */
   readonly isNeeded: (level: Level) => boolean;
   readonly passesMax: number;
+  /** Once these levels are decided, a long history is checked only for the levels below causal, which are cheap. Default: all levels. */
+  readonly wanted?: readonly Level[];
 }
 
 /**
@@ -90,7 +92,7 @@ export interface Questions {
  */
 export const decideAll = (
   committed: Committed,
-  { levels, known, stepsMax, isNeeded, passesMax }: Questions,
+  { levels, known, stepsMax, isNeeded, passesMax, wanted = levels }: Questions,
 ): ReadonlyMap<Level, Decision> => {
   const found = new Map<Level, Decision>();
   const isOpen = (level: Level): boolean => (found.get(level)?.kind ?? "unknown") === "unknown";
@@ -114,7 +116,10 @@ export const decideAll = (
   // Starts with the strongest level, because databases usually keep their promises.
   for (let next = levels.at(-1); next !== undefined; next = nextOf(levels.filter((level) => !found.has(level)))) {
     if (found.has(next)) continue;
-    const isSkipped = isCommitRule(next.rule) && !isNeeded(next) && ++passes > passesMax;
+    const isAnswered = committed.txns > PART_MAX && !wanted.some(isOpen);
+    const isSkipped = isCommitRule(next.rule)
+      ? isAnswered || (!isNeeded(next) && ++passes > passesMax)
+      : isAnswered && next.rule === "causal";
     const decision: Decision = isSkipped ? { kind: "unknown" } : decide(committed, next, stepsMax(next));
     settle(next, decision);
     if (decision.kind === "violated" && committed.txns > PART_MAX && decision.txns.length <= PART_MAX)

@@ -19,7 +19,7 @@ export interface WorkloadChoice
   extends Partial<BankOptions>,
     TotalQueueOptions,
     SetFullOptions,
-    Pick<IsolationOptions, "stepsMax"> {
+    Pick<IsolationOptions, "stepsMax" | "isBrief"> {
   readonly name?: CheckableWorkload["name"];
   /** The claim about transactions. Default: that of the test, or the strongest that the file can show. */
   readonly consistency?: readonly string[];

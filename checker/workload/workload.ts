@@ -80,7 +80,7 @@ export type CheckableWorkload =
   | { readonly name: "register" | "unique-register" }
   | ({ readonly name: IsolationOptions["workload"]; readonly consistency: readonly string[] } & Pick<
       IsolationOptions,
-      "stepsMax"
+      "stepsMax" | "isBrief"
     >)
   | { [name in keyof Checkers]: { readonly name: name } & OptionsOf<Checkers[name]> }[keyof Checkers];
 

@@ -7,7 +7,7 @@ import type { History } from "../../checker/history/operation.js";
 import { translateWorkloadName } from "../../checker/history/jepsen.js";
 import { FORMATS, type ReadHistory } from "../../checker/history/reader.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
-import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
+import { CLAIM_NAMES, judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { Verdict } from "../../checker/verdict.js";
 import type { BankOptions } from "../../checker/workload/bank.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
@@ -130,7 +130,7 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
     ...(flags.allowVacuous === true ? { allowVacuous: true } : {}),
     ...(options.availability === undefined ? {} : { availability: options.availability }),
     // The other checkers assume registers.
-    informational: typeof search.model === "object" ? [] : undefined,
+    informational: typeof search.model === "object" ? [] : isBrief(flags) ? IN_SUMMARY : undefined,
     // The summary shows them only for a run.
     statistics: run !== null || flags.verbose === true || flags.json === true,
   });
@@ -154,6 +154,11 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
   return { config: run?.config ?? null, history, verdict, input };
 }
 
+/** The summary does not say which weaker models hold, and finding that out takes longer than the verdict. */
+const isBrief = ({ verbose, json, html }: CheckFlags): boolean =>
+  verbose !== true && json !== true && html === undefined;
+const IN_SUMMARY = [...CLAIM_NAMES.filter((name) => name !== "consistency"), "statistics"];
+
 /** Describes the accounts according to their first read. */
 const describeBank = ({ accounts, total, negative }: BankOptions): string =>
   `${accounts.length} accounts with ${total} in total, which may ${negative ? "" : "not "}be overdrawn${negative ? "" : " (override with --set workload.negative-balances=on)"}`;
@@ -167,5 +172,5 @@ function subjectIn(read: ReadHistory, { run, search }: CheckCommandOptions, flag
   if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
   const { workload } = subject;
   if (workload === null || !("consistency" in workload)) return subject;
-  return { ...subject, workload: { ...workload, stepsMax: search.stepsMax } };
+  return { ...subject, workload: { ...workload, stepsMax: search.stepsMax, isBrief: isBrief(flags) } };
 }
