@@ -118,16 +118,17 @@ export function checkHistory(
   const evidence: JudgeOptions["knownVerdicts"] =
     record === null ? {} : { completed: checkCompletion(read.history, record) };
   // Where the states of the replicas were not recorded, the final reads stand for them.
-  const { names, finalReads } = columnsOf(read.history);
+  const { finalReads } = columnsOf(read.history);
   const hasFinalReads =
     finalReads.size > 0 || workload?.name === "eventual-set" || workload?.name === "eventual-counter";
-  const usesFinalReads = hasFinalReads && claims.includes("converges") && record === null && !names.includes("dump");
+  const usesFinalReads =
+    hasFinalReads && claims.includes("converges") && record === null && read.history.dumps === undefined;
   const judge = (reading: History, onlyClaims = false): Judged => {
     const history = selectOperations(reading, options);
     const verdict = judgeHistory(history, {
       ...options,
       // Further checkers may use what the informational ones found.
-      ...(onlyClaims && (options.checkers ?? []).length === 0 ? { informational: [], trustClient: true } : {}),
+      ...(onlyClaims && (options.checkers ?? []).length === 0 ? { informational: [] } : {}),
       workload: workload ?? undefined,
       claims,
       availability,

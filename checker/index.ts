@@ -30,7 +30,6 @@ export {
   type RunVerdict,
 } from "./judge.js";
 export type { LinearizabilityDetails } from "./linearizability/details.js";
-export { OnlineRegister } from "./linearizability/online.js";
 export { INCONSISTENT, type Model, ModelError } from "./model/model.js";
 export { createModel, MODEL_NAMES } from "./model/models.js";
 export { casRegister, register } from "./model/register.js";

@@ -6,9 +6,10 @@
  */
 
 import { isObject } from "./base/json.js";
+import { countWhile } from "./base/lists.js";
 import { checkStrongest } from "./consistency/strongest.js";
 import { checkConvergence, checkDurability } from "./run/convergence.js";
-import type { History } from "./history/operation.js";
+import { cutHistory, type History } from "./history/operation.js";
 import { columnsOf } from "./history/operation-columns.js";
 import { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
 import { createModel } from "./model/models.js";
@@ -18,14 +19,13 @@ import { checkProtocol } from "./run/protocol.js";
 import { checkStaleness } from "./staleness/staleness.js";
 import { checkVacuity } from "./run/vacuity.js";
 import { checkIntact } from "./shapes.js";
-import { suspectClient } from "./suspect-client.js";
 import { SEVERITY, type Validity, type Verdict, worstValidity } from "./verdict.js";
 import { checkWorkload, checkerForWorkload, type CheckableWorkload, WORKLOAD_CHECKERS } from "./workload/workload.js";
 import { errorMessage } from "./base/text.js";
 import { checkCompletion, checkRecovery } from "./run/completion.js";
 import { countLostWrites, describeLostWrites, type LostWrites } from "./run/lost-writes.js";
 import { readRunRecord } from "./run/run-record.js";
-import { checkSurvival, hasAllowedExits } from "./run/survival.js";
+import { checkRobustness, checkSurvival, hasAllowedExits } from "./run/survival.js";
 
 export { checkerForWorkload };
 
@@ -52,7 +52,7 @@ export interface Checker {
 
 /** A `Verdict` whose other fields are optional. */
 export type CheckerResult = Pick<Verdict, "status" | "because"> &
-  Partial<Pick<Verdict<unknown>, "witness" | "details">>;
+  Partial<Pick<Verdict<unknown>, "witness" | "details" | "role">>;
 
 /** What is expected of a history, and how much work the checkers may do. */
 export interface JudgeOptions {
@@ -86,8 +86,6 @@ export interface JudgeOptions {
   readonly informational?: readonly string[];
   /** Measure latency, throughput and availability, too. Default: true. */
   readonly statistics?: boolean;
-  /** The client is known to report outcomes and times correctly: do not suspect it of a violation. Default: false. */
-  readonly trustClient?: boolean;
   /** Verdicts already computed elsewhere, by checker name. */
   readonly knownVerdicts?: { readonly [checker: string]: Verdict<unknown> };
 }
@@ -105,10 +103,8 @@ export interface RunVerdict {
   readonly lostWrites: LostWrites | null;
 }
 
-/** Checkers that decide whether the database was tested, and not what it guarantees. */
-const EVIDENCE_CHECKERS = ["expected", "not-vacuous", "survived", "recovered", "completed"];
-
-export const isEvidence = ({ checker }: { readonly checker: string }): boolean => EVIDENCE_CHECKERS.includes(checker);
+/** Whether it decides that the database was tested, and not what the database guarantees. */
+export const isEvidence = ({ role }: Pick<Verdict<unknown>, "role">): boolean => role === "evidence";
 
 /** `of` returns the cached verdict of another checker. null: the checker does not apply to this history. */
 type Check = (
@@ -139,15 +135,8 @@ const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
   fresh: checkStaleness,
 };
 
-/** Checkers that apply to every history. */
-const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
-  // The protocol of Maelstrom has no request for the state of a replica.
-  converges: (history, { claims, latestWriteWins = false }) =>
-    claims.includes("protocol")
-      ? null
-      : checkConvergence(history, { isWeak: !latestWriteWins && !claims.includes("linearizable") }),
-  durable: (_, { claims }, of) => (claims.includes("durable") ? checkDurability(of("converges")) : null),
-  intact: checkIntact,
+/** Checkers that decide whether the database was tested. */
+const EVIDENCE_CHECKERS: { readonly [name: string]: Check } = {
   survived: (history) => {
     const record = readRunRecord(history);
     return record === null ? null : checkSurvival(history, record);
@@ -165,6 +154,22 @@ const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
     const given = model === "auto" ? undefined : typeof model === "string" ? createModel(model) : model;
     return checkVacuity(history, record === null ? undefined : { ...record, plannedFaults: record.faults }, given);
   },
+};
+
+/** Checkers that apply to every history. */
+const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
+  // The protocol of Maelstrom has no request for the state of a replica.
+  converges: (history, { claims, latestWriteWins = false }) =>
+    claims.includes("protocol")
+      ? null
+      : checkConvergence(history, { isWeak: !latestWriteWins && !claims.includes("linearizable") }),
+  durable: (_, { claims }, of) => (claims.includes("durable") ? checkDurability(of("converges")) : null),
+  intact: checkIntact,
+  robust: (history) => {
+    const record = readRunRecord(history);
+    return record === null ? null : checkRobustness(record);
+  },
+  ...EVIDENCE_CHECKERS,
   available: (history, { availability }) =>
     availability === undefined ? null : checkAvailability(history, availability),
   // Only harnesses that validate replies record protocol errors, and they claim this.
@@ -183,86 +188,153 @@ function checkersFor(workload: CheckableWorkload | undefined): { readonly [name:
  * `checkHistory` also reads the history and detects the options.
  */
 export function judgeHistory(history: History, options: JudgeOptions): RunVerdict {
+  const { informational, checkers: ownCheckers = [] } = options;
+  const checkers = checkersFor(options.workload);
+  const of = rememberVerdicts(history, options);
+  // A checker of the user replaces a built-in one of the same name, unless that decides whether the database was tested.
+  const replaced = ownCheckers.map(({ name }) => name).filter((name) => !Object.hasOwn(EVIDENCE_CHECKERS, name));
+  const required = listRequired(history, options, of).filter((claim) => !replaced.includes(claim));
+  // The count of lost writes is among the details of convergence.
+  const needed = required.includes("durable") ? [...required, "converges"] : required;
+  const answered = Object.keys(checkers)
+    .filter((name) => informational === undefined || informational.includes(name) || needed.includes(name))
+    .flatMap((name) => (replaced.includes(name) ? [] : (of(name) ?? [])))
+    .map((verdict) => (required.includes(verdict.checker) ? locateViolation(verdict, history, options) : verdict));
+  // A claim without a checker must not pass silently.
+  const unanswered = required
+    .filter((claim) => !answered.some(({ checker }) => checker === claim))
+    .map((claim) => undecided(claim, `no checker for ${options.workload?.name ?? "registers"} decides this claim`));
+  const { excused, excuse } = excuseDestruction(
+    history,
+    options,
+    answered.filter(({ checker }) => required.includes(checker)),
+  );
+  const builtIn = [...answered, ...unanswered, ...excuse];
+  const found = {
+    verdicts: builtIn,
+    lostWrites: countLostWrites(builtIn, readRunRecord(history)?.hasFinalReads ?? true),
+  };
+  const own = ownCheckers.map((checker) => runOwnChecker(checker, history, found));
+  const added = options.claims.length + own.length === 0 ? [reportObservations(found)] : own;
+  const verdicts = [...builtIn, ...added];
+  const claims = [
+    ...required.filter((claim) => !excused.includes(claim)),
+    ...[...excuse, ...added].map(({ checker }) => checker),
+  ];
+  const deciding = verdicts.filter(({ checker }) => claims.includes(checker));
+  const status = worstValidity(deciding);
+  return { format: 1, status, because: summarizeReasons(deciding), claims, verdicts, lostWrites: found.lostWrites };
+}
+
+/** Returns a function that runs each built-in checker at most once. */
+function rememberVerdicts(history: History, options: JudgeOptions): Parameters<Check>[2] {
   const checkers = checkersFor(options.workload);
   const answers = new Map<string, Verdict<unknown> | null>(Object.entries(options.knownVerdicts ?? {}));
   const of = (name: string): Verdict<unknown> | null => {
-    const known = answers.get(name);
-    if (known !== undefined) return known;
-    const answer = runChecker(name, () => checkers[name]?.(history, options, of) ?? null);
-    answers.set(name, answer);
-    return answer;
+    if (!answers.has(name))
+      answers.set(
+        name,
+        runChecker(name, () => checkers[name]?.(history, options, of) ?? null),
+      );
+    return answers.get(name)!;
   };
-  // Of a history without operations everything holds, which says nothing.
-  const allowVacuous = options.allowVacuous === true && columnsOf(history).count > 0;
-  const evidence = ["intact", "survived", "recovered", "completed"].filter((name) => of(name) !== null);
-  // A checker of the user replaces a built-in one of the same name.
-  const replaced = (options.checkers ?? []).map(({ name }) => name).filter((checker) => !isEvidence({ checker }));
-  const isAdded = options.convergesIfReadable !== false && readRunRecord(history)?.wait?.addsClaim === true;
-  const claims: string[] = [
-    ...new Set([...options.claims, ...(isAdded ? ["converges"] : [])].filter((claim) => !replaced.includes(claim))),
-    ...evidence,
-    ...(allowVacuous ? [] : ["not-vacuous"]),
+  return of;
+}
+
+/** The checkers whose verdicts count: those of the claims, and those that every history of this kind must satisfy. */
+function listRequired(history: History, options: JudgeOptions, of: Parameters<Check>[2]): readonly string[] {
+  const { claims, convergesIfReadable = true, allowVacuous = false } = options;
+  const isAdded = convergesIfReadable && readRunRecord(history)?.waits.some(({ addsClaim }) => addsClaim) === true;
+  return [
+    ...new Set([...claims, ...(isAdded ? ["converges"] : [])]),
+    ...["intact", "robust", "survived", "recovered", "completed"].filter((name) => of(name) !== null),
+    // Of a history without operations everything holds, which says nothing.
+    ...(allowVacuous && columnsOf(history).count > 0 ? [] : ["not-vacuous"]),
   ];
-  const { informational } = options;
-  // The count of lost writes is among the details of convergence.
-  const needed = claims.includes("durable") ? [...claims, "converges"] : claims;
-  const asked = Object.keys(checkers)
-    .filter((name) => informational === undefined || informational.includes(name) || needed.includes(name))
-    .filter((name) => !replaced.includes(name));
-  const verdicts = asked.flatMap((name) => of(name) ?? []);
-  // A claim without a checker must not pass silently.
-  for (const claim of claims.filter((each) => !verdicts.some(({ checker }) => checker === each))) {
-    const because = `no checker for ${options.workload?.name ?? "registers"} decides this claim`;
-    verdicts.push({ status: "unknown", checker: claim, because, witness: [], details: null });
-  }
-  for (const [i, verdict] of verdicts.entries()) {
-    if (verdict.status !== "invalid" || !claims.includes(verdict.checker)) continue;
-    if (isEvidence(verdict) || verdict.checker === "intact") continue;
-    if (options.trustClient === true) continue;
-    const suspicion = suspectClient(history, verdict, (other) => isValid(other, verdict.checker, options));
-    if (suspicion !== null) verdicts[i] = { ...verdict, suspicion };
-  }
+}
+
+const undecided = (checker: string, because: string): Verdict<null> => ({
+  status: "unknown",
+  checker,
+  because,
+  witness: [],
+  details: null,
+});
+
+/** After a fault that destroyed data which the database does not promise to keep, violations no longer count. `excuse` says so. */
+function excuseDestruction(history: History, options: JudgeOptions, required: readonly Verdict<unknown>[]) {
   const destroyed = findDestruction(history, options);
-  const excused = verdicts.filter(
-    ({ status, checker, witness }) =>
-      destroyed !== undefined &&
-      status === "invalid" &&
-      claims.includes(checker) &&
-      // The witness of a crash is its event.
-      !(isEvidence({ checker }) && witness.some((index) => index < destroyed.index)),
-  );
-  if (destroyed !== undefined && excused.length > 0) {
-    for (const { checker } of excused) claims.splice(claims.indexOf(checker), 1);
-    const because =
-      `Inconclusive: fault ${destroyed.fault} (${destroyed.f}) changed files, which the database does not promise to survive; ` +
-      `require that with --expect. Observed: ${excused.map(describeVerdict).join(", ")}.`;
-    verdicts.push({ status: "unknown", checker: "expected", because, witness: [], details: null });
-    claims.push("expected");
-  }
-  const lostWrites = countLostWrites(verdicts, readRunRecord(history)?.hasFinalReads ?? true);
-  const found = { verdicts: [...verdicts], lostWrites };
-  const own = (options.checkers ?? []).flatMap(
-    (checker) =>
-      runChecker(checker.name, () => ({
-        witness: [],
-        details: null,
-        ...requireResult(checker.check(history, found)),
-        checker: checker.name,
-      })) ?? [],
-  );
-  for (const verdict of options.claims.length + own.length === 0 ? [reportObservations(found)] : own) {
-    verdicts.push(verdict);
-    claims.push(verdict.checker);
-  }
-  const deciding = verdicts.filter(({ checker }) => claims.includes(checker));
+  // The witness of a crash is its event.
+  const isEarlier = (verdict: Verdict<unknown>): boolean =>
+    isEvidence(verdict) && verdict.witness.some((index) => index < destroyed!.index);
+  const excused = destroyed === undefined ? [] : required.filter((one) => one.status === "invalid" && !isEarlier(one));
+  if (destroyed === undefined || excused.length === 0) return { excused: [], excuse: [] };
+  const because =
+    `fault ${destroyed.fault} (${destroyed.f}) changed files, which the database does not promise to survive; ` +
+    `require that with --expect. Observed: ${excused.map(describeVerdict).join(", ")}.`;
+  const excuse: Verdict<unknown> = { ...undecided("expected", because), role: "evidence" };
+  return { excused: excused.map(({ checker }) => checker), excuse: [excuse] };
+}
+
+const runOwnChecker = (checker: Checker, history: History, found: Parameters<Checker["check"]>[1]): Verdict<unknown> =>
+  runChecker(checker.name, () => ({
+    witness: [],
+    details: null,
+    ...requireResult(checker.check(history, found)),
+    checker: checker.name,
+  }))!;
+
+/** Step budgets for checks of a part of a history: about a second. */
+const PART_STEPS_MAX = { linearizable: 1e6, isolation: 1e8 };
+
+/** The options for a quick check of these claims, and of nothing else. */
+function narrowOptions(options: JudgeOptions, claims: readonly ClaimName[]): JudgeOptions {
+  const { workload } = options;
+  const bounded =
+    workload !== undefined && "consistency" in workload
+      ? { ...workload, stepsMax: PART_STEPS_MAX.isolation }
+      : workload;
   return {
-    format: 1,
-    status: worstValidity(deciding),
-    because: summarizeReasons(deciding),
+    ...options,
     claims,
-    verdicts,
-    lostWrites,
+    workload: bounded,
+    stepsMax: PART_STEPS_MAX.linearizable,
+    checkers: [],
+    informational: [],
+    knownVerdicts: {},
   };
+}
+
+/** For the checker of a workload, finds out after how many trials the history was still valid. */
+function locateViolation(verdict: Verdict<unknown>, history: History, options: JudgeOptions): Verdict<unknown> {
+  const claim = WORKLOAD_CHECKERS.find((name) => name === verdict.checker);
+  const { trials = [], readsBack = false } = readRunRecord(history) ?? {};
+  if (verdict.status !== "invalid" || claim === undefined || !readsBack || trials.length === 0) return verdict;
+  const check = (count: number) =>
+    rememberVerdicts(cutHistory(history, trials[count]!.to), narrowOptions(options, [claim]))(claim);
+  const heldForTrials = countWhile(trials.length - 1, (count) => check(count)?.status === "valid");
+  // If the trial after those is undecided, it is not known to be the one that broke the property.
+  const isNextInvalid = heldForTrials === trials.length - 1 || check(heldForTrials)?.status === "invalid";
+  return isNextInvalid ? { ...verdict, heldForTrials } : verdict;
+}
+
+/**
+ * The first violation that the beginning of a run proves, whatever follows; null if a quick check finds none. `isSettled`: it ends
+ * with a read-back of replicas at rest. Otherwise the checkers that rely on final reads are left out.
+ */
+export function findEarlyViolation(
+  history: History,
+  options: JudgeOptions,
+  isSettled: boolean,
+): Verdict<unknown> | null {
+  const hasFinalReads = isSettled && readRunRecord(history)?.readsBack === true;
+  const needsFinalReads = (claim: string): boolean =>
+    claim !== "isolation" && WORKLOAD_CHECKERS.some((name) => name === claim);
+  const claims = options.claims.filter((claim) => claim !== "available" && (hasFinalReads || !needsFinalReads(claim)));
+  const judged = judgeHistory(history, narrowOptions(options, claims));
+  const isFinding = ({ checker, status }: Verdict<unknown>): boolean =>
+    status === "invalid" && judged.claims.includes(checker) && claims.some((claim) => claim === checker);
+  return judged.verdicts.find(isFinding) ?? null;
 }
 
 /** A power failure destroys nothing that was synced. */
@@ -303,29 +375,8 @@ function reportObservations({ verdicts, lostWrites }: Pick<RunVerdict, "verdicts
   const others = verdicts.filter(({ status, checker }) => status === "invalid" && checker !== "consistency");
   const names = (violated.length > 0 ? violated : others).map(describeVerdict);
   const observed = `${names.join(", ") || "no violation"}; lost writes: ${describeLostWrites(lostWrites)}`;
-  const because = `Inconclusive: the database promises nothing in this test, so say what you expect with --expect. Observed: ${observed}.`;
-  return { status: "unknown", checker: "expected", because, witness: [], details: null };
-}
-
-/** Step budgets for checking a history again: about a second. */
-const AGAIN_STEPS_MAX = 1_000_000;
-const AGAIN_ISOLATION_STEPS_MAX = 1e8;
-
-/** Repeats one check for a changed history, without explaining what it finds. */
-function isValid(history: History, name: string, options: JudgeOptions): boolean {
-  if (name === "linearizable") {
-    const { model } = options;
-    const again = { stepsMax: AGAIN_STEPS_MAX, explain: false, model };
-    return runChecker(name, () => checkLinearizable(history, again))?.status === "valid";
-  }
-  const { workload } = options;
-  const bounded =
-    workload !== undefined && "consistency" in workload
-      ? { ...workload, stepsMax: AGAIN_ISOLATION_STEPS_MAX }
-      : workload;
-  const check = checkersFor(bounded)[name];
-  const bounds = { ...options, stepsMax: AGAIN_STEPS_MAX };
-  return runChecker(name, () => check?.(history, bounds, () => null) ?? null)?.status === "valid";
+  const because = `the database promises nothing in this test, so say what you expect with --expect. Observed: ${observed}.`;
+  return { ...undecided("expected", because), role: "evidence" };
 }
 
 /** Reasons of the claimed checkers, worst first. If all are valid: what they confirmed. */
@@ -337,15 +388,13 @@ function summarizeReasons(deciding: readonly Verdict<unknown>[]): string {
     return `${joinSentences(held.map(({ because }) => because))} ${covered}`.trim();
   }
   // After a violation, missing evidence no longer matters.
-  const reasons = deciding
+  const shown = deciding
     .filter((verdict) => verdict.status === status || (verdict.status === "unknown" && !isEvidence(verdict)))
-    .toSorted((a, b) => SEVERITY[b.status] - SEVERITY[a.status])
-    .map((verdict) =>
-      isEvidence(verdict) || verdict.checker.includes(" ")
-        ? verdict.because
-        : `${describeVerdict(verdict)}: ${verdict.because}`,
-    );
-  return joinSentences(reasons).replaceAll("; Inconclusive: ", "; ");
+    .toSorted((a, b) => SEVERITY[b.status] - SEVERITY[a.status]);
+  const reasons = shown.map((one) =>
+    one.role === undefined ? `${describeVerdict(one)}: ${one.because}` : one.because,
+  );
+  return `${status === "unknown" && isEvidence(shown[0]!) ? "Inconclusive: " : ""}${joinSentences(reasons)}`;
 }
 
 const joinSentences = (texts: readonly string[]): string =>
@@ -355,6 +404,7 @@ const joinSentences = (texts: readonly string[]): string =>
 const SUMMARIES: { readonly [checker: string]: { readonly invalid: string; readonly unknown: string } } = {
   linearizable: { invalid: "not linearizable", unknown: "unknown whether linearizable" },
   intact: { invalid: "not intact", unknown: "unknown whether data is intact" },
+  robust: { invalid: "a key or value broke a node", unknown: "unknown whether keys and values are harmless" },
   fresh: { invalid: "stale reads", unknown: "unknown whether reads are fresh" },
   converges: { invalid: "replicas diverged", unknown: "unknown whether the replicas converge" },
   durable: { invalid: "lost writes", unknown: "unknown whether writes were lost" },
@@ -374,9 +424,9 @@ export const nameViolatedProperty = (verdict: Verdict<unknown>): string =>
   (verdict.details as { readonly broken?: readonly string[] } | null)?.broken?.join(", ") || nameProperty(verdict);
 
 /** A few words, such as "not linearizable". */
-export function describeVerdict({ checker, status }: Verdict<unknown>): string {
+export function describeVerdict({ checker, status, role }: Verdict<unknown>): string {
   if (checker === "recovered" && status === "invalid") return "did not recover";
-  if (isEvidence({ checker })) return status === "invalid" ? "a node failed" : "inconclusive";
+  if (role === "evidence") return status === "invalid" ? "a node failed" : "inconclusive";
   const summary = SUMMARIES[checker];
   if (summary === undefined) return status === "invalid" ? checker : `unknown whether the check "${checker}" holds`;
   return status === "invalid" ? summary.invalid : summary.unknown;

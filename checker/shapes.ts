@@ -75,11 +75,11 @@ export function checkIntact(history: History): Verdict<{ readonly shapes: readon
     found.set(name, `${node} returned ${key} ${value} (#${invoked})`);
     witness.push(invoked);
   };
-  for (const op of shapes.length === 0 ? [] : history.operations) {
+  for (const op of shapes.length === 0 ? [] : history.operations)
     if (op.f === "read" && op.key !== null) inspect(op, op.key, op.result);
-    else if (op.f === "dump" && isObject(op.result))
-      for (const [key, held] of Object.entries(op.result)) inspect(op, key, [held].flat()[0]);
-  }
+  for (const dump of history.dumps ?? [])
+    for (const [key, held] of Object.entries(isObject(dump.result) ? dump.result : {}))
+      inspect(dump, key, [held].flat()[0]);
   if (found.size === 0) return null;
   const because = `${[...found].map(([name, why]) => `${name}: ${why}`).join("; ")}.`;
   return { checker: "intact", status: "invalid", because, witness, details: { shapes: [...found.keys()] } };

@@ -20,15 +20,13 @@ export interface Verdict<Details = Json> {
   readonly example?: readonly number[];
   /** Findings of the checker as JSON of bounded size: counts, counterexamples, samples. */
   readonly details: Details;
-  /** Of an invalid verdict, what points to a mistake of the client that recorded the history. */
-  readonly suspicion?: Suspicion;
-}
-
-export interface Suspicion {
-  /** One sentence for people, which ends with a question to the author of the client. */
-  readonly because: string;
-  /** Invocations of the operations that show it, at most a hundred. */
-  readonly operations: readonly number[];
+  /**
+   * evidence: it decides whether the database was tested, and not what it guarantees. limit: it compares a measurement with a bound.
+   * Absent: it decides a property of the database.
+   */
+  readonly role?: "evidence" | "limit";
+  /** Of an invalid verdict: the number of trials, from the first one on, after which the property still held. Absent: not known. */
+  readonly heldForTrials?: number;
 }
 
 export const worstValidity = (verdicts: Iterable<{ readonly status: Validity }>): Validity => {

@@ -3,10 +3,8 @@
 import type * as z from "zod";
 import type { Begin, InjectionContext } from "./inject/injection-context.js";
 import type { LabelledDraw } from "./schedule/draw.js";
-import type { FaultWindow } from "./schedule/fault-windows.js";
 import type { Draws, FaultParams, Param, Values } from "./schedule/fault-params.js";
-import type { ScheduleOptions } from "./schedule/schedule-options.js";
-import type { FaultKind } from "./fault.js";
+import type { PartitionShape } from "./schedule/grudge.js";
 import type { FaultLimits, FaultSupport } from "./fault-support.js";
 import type { InjectionResult, NodeName, NodeSelector, System, Target } from "./system.js";
 
@@ -32,20 +30,14 @@ export interface FaultDefinition<F extends z.ZodRawShape = z.ZodRawShape> {
   /** Faults of this kind are never reverted, so a statement needs no duration. */
   readonly isPermanent?: true;
 
-  /** The settings that `drawFields` uses. */
+  /** The settings that `draw` uses. */
   readonly params?: readonly Param[];
-  /** Draws the fields that `place` does not. */
-  drawFields?(draws: Draws): Partial<Values<F>>;
-  /** Draws when the faults happen and whom they hit. Absent: faults of this kind are not drawn. */
-  place?(context: PlacementContext): readonly Placement[];
+  /** Draws whom a fault hits, and how hard. Absent: faults of this kind are not drawn. */
+  draw?(context: DrawContext): Values<F>;
   /** Draws the fields with which a fault hits this client instead of nodes. Absent: drawn faults never do. */
-  aimAtClient?(client: string, nodes: readonly NodeName[], pick: LabelledDraw): Placement["fields"];
-  /** Why no fault of this kind can be drawn with these options. */
-  findPlacementProblems?(options: ScheduleOptions): readonly string[];
-  /** What drawn faults do to their nodes. Faults of later kinds avoid these nodes or times. Absent: the nodes work. */
-  readonly halts?: Halt;
-  /** Whether a fault halts its nodes. Absent: every fault does. */
-  isHalting?(fault: Values<F>): boolean;
+  aimAtClient?(client: string, nodes: readonly NodeName[], pick: LabelledDraw): Partial<Values<F>>;
+  /** Faults of this kind take their nodes down. */
+  readonly stopsNodes?: true;
 
   inject(context: InjectionContext, fault: Values<F>, begin: Begin): Promise<InjectionResult>;
   /** `whom`: the nodes or the number of links. */
@@ -59,26 +51,29 @@ export interface StatementOptions {
   readonly index: number;
 }
 
-/** Kinds are drawn in this order, those that do not halt nodes last. at-risk: the nodes may stop by themselves. */
-export const HALTS = ["down", "paused", "at-risk"] as const;
-type Halt = (typeof HALTS)[number];
-
-/** A time during which these nodes do nothing. */
-export type HaltedPeriod = FaultWindow & { readonly who: NodeSelector; readonly halt: Halt };
-
-export interface PlacementContext {
-  readonly kind: FaultKind;
-  readonly options: ScheduleOptions;
-  /** By the faults that are drawn already. */
-  readonly halted: readonly HaltedPeriod[];
+/** What is known when a fault is drawn. */
+export interface DrawContext extends Draws {
+  /** The kind of the fault, or the name of a user's fault. */
+  readonly name: string;
+  /** The seed of the run, and the number of this draw in it. */
+  readonly seed: number;
+  readonly turn: number;
+  /** How long the fault will last. */
+  readonly forMs: number;
+  readonly nodes: readonly NodeName[];
+  /** Whether the system reports its leader, so that a fault can be aimed at it. */
+  readonly hasLeader: boolean;
+  /** The nodes that another fault takes down meanwhile. */
+  readonly stopped: NodeSelector;
+  /** Whether a crash hits all nodes at once. Default: it hits at most a minority. */
+  readonly stopsAll?: boolean;
+  /** The shapes that partitions have in turn. There must be at least one, and enough nodes for each. */
+  readonly shapes: readonly PartitionShape[];
+  /** The nodes of each data centre, for the shape `datacenter`. */
+  readonly datacenters?: readonly (readonly NodeName[])[];
+  /** The node that all traffic between nodes goes through, such as a fixed leader. Every partition then cuts one of its links. */
+  readonly hub?: NodeName;
 }
-
-export type Placement = FaultWindow & {
-  /** For the fields that are drawn by themselves. */
-  readonly pick: LabelledDraw;
-  /** All others. */
-  readonly fields: { readonly [name: string]: unknown };
-};
 
 /** For kinds that call methods of nodes: method -> what it does, as in "no way to kill a node". */
 export const needNodeMethods =

@@ -1,6 +1,5 @@
 /** The names of the kinds of faults. They have a file of their own, so that `kvtest check` can use them without loading any fault. */
 
-/** Faults that begin at the same time are numbered in this order. */
 export const BUILT_IN_KINDS = [
   "partition",
   "kill",

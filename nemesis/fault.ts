@@ -20,7 +20,6 @@ import { PAUSE } from "./faults/pause.js";
 import { PROMOTE } from "./faults/promote.js";
 import { CRASH_LOOP, ROLLING } from "./faults/restarts.js";
 import { STARVE } from "./faults/starve.js";
-import type { Trigger } from "./schedule/schedule-options.js";
 import type { Param, Values } from "./schedule/fault-params.js";
 import { listCutLinks } from "./schedule/grudge.js";
 import { isClient } from "./system.js";
@@ -73,6 +72,9 @@ export function listClients(fault: Fault): readonly string[] {
   return [...new Set(links.flatMap(({ from, to }) => [from, to]).filter(isClient))];
 }
 
+/** Events that a fault can wait for: a change of leader, or the acknowledgement of a write. */
+export const TRIGGERS = ["election", "write"] as const;
+
 /** A fault in a schedule. */
 export interface TimedFault {
   /** f1, f2, ... in order of `atMs`. */
@@ -81,7 +83,7 @@ export interface TimedFault {
   readonly atMs: number;
   readonly forMs: number;
   /** Waits from `atMs` on until the leader has changed, or a write has been acknowledged; `forMs` counts from then. */
-  readonly after?: Trigger;
+  readonly after?: (typeof TRIGGERS)[number];
   /** Begins after this wait even without the event. The wait then counts as part of `forMs`, so the fault ends on time. */
   readonly withinMs?: number;
   readonly fault: Fault;

@@ -2,7 +2,7 @@
  * Public entry point `kvtest/nemesis`: injects faults into process groups and the network between them, and undoes
  * them.
  *
- * Faults are data (`fault.ts`). `drawSchedule` draws a schedule, `validateSchedule` and `readScript` read one,
+ * Faults are data (`fault.ts`). `drawFaults` draws some, `validateSchedule` and `readScript` read a schedule of them,
  * `runSchedule` runs it against a system. `createInjector` injects single faults. `createProcessGroupTarget` turns any
  * process group into a target, `openLinks` puts controllable links between TCP servers.
  */
@@ -24,8 +24,7 @@ export { type Namespaces, openNamespaces, explainNoNamespaces } from "./network/
 export type { Links, LinksOptions } from "./network/relay.js";
 export { runSchedule, type ScheduleEvent, type RunScheduleOptions, type ScheduleResult } from "./run-schedule.js";
 export { completeGrudge, bridge, type Grudge, isolate } from "./schedule/grudge.js";
-export type { ScheduleOptions } from "./schedule/schedule-options.js";
-export { drawSchedule } from "./schedule/schedule.js";
+export { drawFaults, type DrawOptions } from "./schedule/draw-faults.js";
 export { readScript } from "./schedule/script.js";
 export { validateSchedule } from "./schedule/validate-schedule.js";
 export {

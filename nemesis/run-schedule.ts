@@ -138,7 +138,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
       return notBegun(why);
     };
     if (!(await sleepUntil(startMs + atMs, ended, time))) return notBegun("the run ended before the fault began");
-    if (removals.size > 0 && definitionOf(fault.f).halts === "down") {
+    if (removals.size > 0 && definitionOf(fault.f).stopsNodes === true) {
       const overdue = await findOverdueRemoval(atMs, atMs + forMs);
       if (overdue !== null) return reject(`skipped: the change of members ${overdue} has not ended`);
     }

@@ -51,8 +51,8 @@ test("the built package exports the checkers, the nemesis and the harness", asyn
     ),
   );
   expect(modules.map((module) => Object.keys(module))).toEqual([
-    expect.arrayContaining(["checkLinearizable", "checkIsolation", "judgeHistory", "readHistory", "OnlineRegister"]),
-    expect.arrayContaining(["createProcessGroupTarget", "drawSchedule", "openLinks", "runSchedule"]),
+    expect.arrayContaining(["checkLinearizable", "checkIsolation", "judgeHistory", "readHistory"]),
+    expect.arrayContaining(["createProcessGroupTarget", "drawFaults", "openLinks", "runSchedule"]),
     expect.arrayContaining(["runTest", "defineTest", "gen"]),
   ]);
 });

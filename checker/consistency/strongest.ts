@@ -104,7 +104,7 @@ const nothingToJudge = (history: History): Undecided | null => {
   let reads = 0;
   for (let row = 0; row < f.length; row++) {
     const name = names[f[row]!]!;
-    if (type[row] === FAIL || name === "dump") continue;
+    if (type[row] === FAIL) continue;
     if (name !== "read" && name !== "write" && name !== "cas") {
       return unknown(`Not a register history: ${name} (#${invoked[row]}) is neither read, write nor cas.`);
     }

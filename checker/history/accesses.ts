@@ -37,7 +37,7 @@ export interface KeyAccesses {
 
 const known = new WeakMap<OperationColumns, readonly KeyAccesses[]>();
 
-/** The keys in the order of their first operations, without keys that are used only by `dump`. */
+/** The keys in the order of their first operations. */
 export function accessesByKey(columns: OperationColumns, initial?: Json): readonly KeyAccesses[] {
   if (initial !== undefined) return accessesIn(columns, initial);
   let found = known.get(columns);
@@ -45,8 +45,8 @@ export function accessesByKey(columns: OperationColumns, initial?: Json): readon
   return found;
 }
 
-const [READ, WRITE, CAS, FOREIGN, DUMP] = [0, 1, 2, 3, 4];
-const KINDS: { readonly [f: string]: number } = { read: READ, write: WRITE, cas: CAS, dump: DUMP };
+const [READ, WRITE, CAS, FOREIGN] = [0, 1, 2, 3];
+const KINDS: { readonly [f: string]: number } = { read: READ, write: WRITE, cas: CAS };
 
 /** Stands for a missing code. Codes of values are larger. */
 const ABSENT = -0x80000000;
@@ -107,7 +107,6 @@ function classifyRows({ count, f, type, key, keys, value, result, values }: Oper
   const isAccess = new Uint8Array(count);
   for (let row = 0; row < count; row++) {
     const kind = kinds[f[row]!];
-    if (kind === DUMP) continue;
     const place = key[row]! - NO_KEY;
     if (isKnown[place] === 0) {
       isKnown[place] = 1;

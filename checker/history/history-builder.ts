@@ -8,7 +8,7 @@
  */
 
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "../model/signatures.js";
-import type { Json } from "./event.js";
+import type { EventType, Json } from "./event.js";
 import { describeOtherSteps } from "./transaction-columns.js";
 import { takeChosenValue } from "./chosen-values.js";
 import { CodeNumbers, Keys } from "./elements.js";
@@ -35,7 +35,8 @@ import {
   type Values,
   WRITE,
 } from "./values.js";
-import type { History } from "./operation.js";
+import { DUMP, type History } from "./operation.js";
+import { Pairing } from "./pair.js";
 
 /** A problem of the input. Lines start at 1; 0 stands for the whole file. */
 export interface Problem {
@@ -119,6 +120,9 @@ export class HistoryBuilder {
   readonly #keys = new CodeNumbers();
   readonly #nodes = new CodeNumbers();
   readonly #nemesis: NemesisEvent[] = [];
+  /** Dumps are few, and are not among the operations, so they take the slow way. */
+  readonly #dumps = new Pairing();
+  readonly #dumpCode: number;
   readonly #skipped = new Map<string, number>();
   #events = 0;
   /** null until the first event of a client. */
@@ -152,6 +156,7 @@ export class HistoryBuilder {
     this.problems = problems;
     this.#isComplete = isComplete;
     this.table = new OperationTable(values);
+    this.#dumpCode = values.code(DUMP);
   }
 
   get events(): number {
@@ -184,6 +189,10 @@ export class HistoryBuilder {
         );
       return;
     }
+    if (record.f === this.#dumpCode) {
+      this.#takeDump(record, event);
+      return;
+    }
     if (type !== INVOKE && !this.#hasInvocations && (record.isTransaction || this.#isFirstInit(record))) {
       this.#onlyCompleted(record, event);
       return;
@@ -192,6 +201,24 @@ export class HistoryBuilder {
     if (slot === -1) return;
     if (type === INVOKE) this.#invoke(record, event, slot);
     else this.#complete(record, event, slot);
+  }
+
+  #takeDump(record: HistoryRecord, index: number): void {
+    const valueOf = (code: number): Json => (code === ABSENT ? null : this.#values.value(code));
+    const textOf = (code: number) => (code === ABSENT || code === NULL ? undefined : this.#values.text(code));
+    const problem = this.#dumps.add({
+      index,
+      time: this.#time,
+      process: Number(valueOf(record.process)),
+      // `take` has validated it.
+      type: textOf(record.type) as EventType,
+      f: DUMP,
+      key: null,
+      value: valueOf(record.result === ABSENT ? record.value : record.result),
+      node: textOf(record.node),
+      error: textOf(record.error),
+    });
+    if (problem !== null) this.#inconsistent(record, problem);
   }
 
   #isFirstInit({ f }: HistoryRecord): boolean {
@@ -221,7 +248,13 @@ export class HistoryBuilder {
   /** Everything of the history but its operations. */
   rest(): Omit<History, "operations"> {
     const run = runEventsOf(this.#nemesis);
-    return { faults: faultsOf(this.#nemesis), ...(run.length === 0 ? {} : { run }), events: this.events };
+    const { dumps } = this.#dumps.history();
+    return {
+      faults: faultsOf(this.#nemesis),
+      ...(dumps && { dumps }),
+      ...(run.length === 0 ? {} : { run }),
+      events: this.events,
+    };
   }
 
   /** Ends the history. Clients without a number get the next free ones. */
@@ -276,7 +309,7 @@ export class HistoryBuilder {
       const name = names.names[f[row]!]!;
       // Operations on keys may contradict the transactions, and any other may add rows. An empty list may be a transaction.
       if (
-        (Object.hasOwn(MODEL_OPERATIONS.kv, name) || (this.#transactions.hasPredicates && name !== "dump")) &&
+        (Object.hasOwn(MODEL_OPERATIONS.kv, name) || this.#transactions.hasPredicates) &&
         type[row] !== FAIL &&
         this.#values.lengthOf(value[row]!) !== 0
       ) {

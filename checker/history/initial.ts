@@ -208,7 +208,7 @@ function listEarlyAnswers({ operations }: History): readonly number[] {
 }
 
 /** What stores return for a key that exists and was never written. */
-export const ZEROS: ReadonlySet<string> = new Set(["0", '""', '"0"', "false", "[]", "{}"]);
+const ZEROS: ReadonlySet<string> = new Set(["0", '""', '"0"', "false", "[]", "{}"]);
 
 /**
  * The keys of a history from elsewhere may have had values before it began. `proof`: the events of the violation.

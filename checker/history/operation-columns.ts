@@ -77,13 +77,17 @@ export function columnsOf(history: History): OperationColumns {
 }
 
 /** A history that creates objects for its operations on demand. */
-export function historyOf(columns: OperationColumns, { faults, run, events }: Omit<History, "operations">): History {
+export function historyOf(
+  columns: OperationColumns,
+  { faults, dumps, run, events }: Omit<History, "operations">,
+): History {
   let operations: readonly Operation[] | null = null;
   const history: History = {
     get operations() {
       return (operations ??= Array.from({ length: columns.count }, (_, row) => columns.operation(row)));
     },
     faults,
+    ...(dumps === undefined ? {} : { dumps }),
     ...(run === undefined ? {} : { run }),
     events,
   };

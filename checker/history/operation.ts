@@ -54,11 +54,27 @@ export const copyOperation = (op: Operation, changes: Partial<Operation> = {}): 
 export interface History {
   readonly operations: readonly Operation[];
   readonly faults: readonly FaultEvent[];
+  /** The states of replicas, in the order of their invocations. No client asked for them, so they are not among the operations. */
+  readonly dumps?: readonly Operation[];
   /** Only in histories that kvtest recorded. */
   readonly run?: readonly RunEvent[];
   /** Number of events, including faults. */
   readonly events: number;
 }
+
+/** In a file, a dump looks like an operation of this name. Its result is the state of its node. */
+export const DUMP = "dump";
+
+export const isDump = ({ f }: { readonly f: string }): boolean => f === DUMP;
+
+/** The events before the one with this index, without the operations that `isKept` rejects. None may be open at that event. */
+export const cutHistory = (history: History, to: number, isKept: (op: Operation) => boolean = () => true): History => ({
+  operations: history.operations.filter((op) => op.invoked < to && isKept(op)),
+  faults: history.faults.filter(({ index }) => index < to),
+  dumps: history.dumps?.filter(({ invoked }) => invoked < to),
+  run: history.run?.filter(({ index }) => index < to),
+  events: Math.min(to, history.events),
+});
 
 /** The number by which sentences, pictures and lanes name the client of an operation. */
 export const clientOf = (op: Pick<Operation, "process" | "client">): number => op.client ?? op.process;

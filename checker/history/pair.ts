@@ -7,7 +7,7 @@
 
 import type { FaultEvent, HistoryEvent, Json, OpEvent, RunEvent } from "./event.js";
 import { isOpEvent } from "./event.js";
-import { countClients, type History, type Operation } from "./operation.js";
+import { countClients, type History, isDump, type Operation } from "./operation.js";
 
 type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
 
@@ -17,6 +17,7 @@ type Standing = Writable<Operation> | "idle" | "retired";
 /** Pairs invocations and completions, one event at a time. `pairEvents` does it for a whole list. */
 export class Pairing {
   readonly #operations: Operation[] = [];
+  readonly #dumps: Operation[] = [];
   readonly #faults: FaultEvent[] = [];
   readonly #run: RunEvent[] = [];
   readonly #processes = new Map<number, Standing>();
@@ -35,7 +36,8 @@ export class Pairing {
 
   history(): History {
     const run = this.#run.length === 0 ? {} : { run: this.#run };
-    return { operations: this.#operations, faults: this.#faults, ...run, events: this.#events };
+    const dumps = this.#dumps.length === 0 ? {} : { dumps: this.#dumps };
+    return { operations: this.#operations, faults: this.#faults, ...dumps, ...run, events: this.#events };
   }
 
   #invoke(event: OpEvent): string | null {
@@ -62,7 +64,7 @@ export class Pairing {
       error: null,
       siblings: null,
     };
-    this.#operations.push(operation);
+    (isDump(event) ? this.#dumps : this.#operations).push(operation);
     this.#processes.set(event.process, operation);
     return null;
   }

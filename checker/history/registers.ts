@@ -44,7 +44,7 @@ export interface Register {
   operation(row: number): Operation;
 }
 
-/** Registers in order of the first operation on their key. `dump` operations are ignored. */
+/** Registers in order of the first operation on their key. */
 export const registersOf = memoize((history: History): readonly Register[] => {
   const columns = columnsOf(history);
   const keys = accessesByKey(columns);

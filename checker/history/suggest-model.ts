@@ -7,13 +7,10 @@ import { columnsOf, OK, type OperationColumns } from "./operation-columns.js";
 import { transactionsOf } from "./transactions.js";
 import { FALSE, TRUE } from "./values.js";
 
-/** Reads the state of replicas instead of the object. */
-const NOT_THE_STORE = "dump";
-
 /** Of the models that support all operations, the one with the fewest others; null if there is none. */
 export function suggestModel(history: History): ModelName | null {
   const columns = columnsOf(history);
-  const names = columns.names.filter((name) => name !== NOT_THE_STORE);
+  const { names } = columns;
   if (names.length === 0) return "register";
   if (names.includes("txn") && transactionsOf(history)?.workload === "list-append") return null;
   const size = (model: ModelName): number => Object.keys(MODEL_OPERATIONS[model]).length;

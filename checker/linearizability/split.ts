@@ -19,9 +19,6 @@ export interface ModelChoice {
   readonly initial?: Json;
 }
 
-/** Operations that read the state of replicas instead of the object. */
-const NOT_THE_STORE = ["dump"];
-
 export type Chosen =
   | { readonly kind: "model"; readonly model: Model<unknown> }
   /** No model supports this history. */
@@ -33,7 +30,7 @@ export function choose(history: History, choice: ModelChoice): Chosen {
   const name = asked === "auto" ? suggestModel(history) : asked;
   const { names } = columnsOf(history);
   if (name === null) {
-    const fs = names.filter((f) => !NOT_THE_STORE.includes(f)).toSorted();
+    const fs = names.toSorted();
     return {
       kind: "none",
       name: "none",
@@ -50,7 +47,7 @@ export function choose(history: History, choice: ModelChoice): Chosen {
 
 function problemOf(history: History, model: Model<unknown>): string | null {
   const { names, f: fs, values, value, count } = columnsOf(history);
-  if (isRegisterModel(model) && names.every((f) => declares(model, f) || NOT_THE_STORE.includes(f))) {
+  if (isRegisterModel(model) && names.every((f) => declares(model, f))) {
     const cas = names.indexOf("cas");
     let row = 0;
     if (cas !== -1) while (row < count && (fs[row] !== cas || values.lengthOf(value[row]!) === 2)) row++;
@@ -58,7 +55,7 @@ function problemOf(history: History, model: Model<unknown>): string | null {
   }
   const hasScans = builtInName(model) === "kv" && names.includes("scan");
   for (const op of history.operations) {
-    if ((op.type === "fail" && !answeredFalse(op)) || !isOfObject(op, model)) continue;
+    if (op.type === "fail" && !answeredFalse(op)) continue;
     if (model.operations !== null && !declares(model, op.f))
       return `the model ${model.name} does not support ${op.f} (#${op.invoked})`;
     if (hasScans && op.f !== "scan" && (op.key === null || op.f.startsWith("versioned-")))
@@ -72,9 +69,6 @@ function problemOf(history: History, model: Model<unknown>): string | null {
 export const isRegisterModel = (model: Model<unknown>): boolean =>
   builtInName(model) === "register" || builtInName(model) === "cas-register";
 
-const isOfObject = ({ f }: Operation, model: Model<unknown>): boolean =>
-  !NOT_THE_STORE.includes(f) || declares(model, f);
-
 /** The reader records an operation that answered false as failed, because it had no effect. It is an answer all the same. */
 const answeredFalse = (op: Operation): boolean => op.type === "fail" && op.result === false && op.error === null;
 
@@ -85,7 +79,7 @@ export function effective(history: History, model: Model<unknown>): readonly Ope
   for (const stored of history.operations) {
     const isRestored = answeredFalse(stored);
     const op = isRestored ? copyOperation(stored, { type: "ok" }) : copyOperation(stored);
-    if (op.type === "fail" || !isOfObject(op, model)) continue;
+    if (op.type === "fail") continue;
     if (isRestored && builtInName(model) !== null && !isRefused(op)) continue;
     if (emptyAnswers?.has(op.invoked) === true) kept.push({ ...op, result: null });
     else if (op.type === "ok" || model.effect(op) !== "read") kept.push(op);

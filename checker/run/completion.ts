@@ -5,7 +5,9 @@ import { formatCount, formatList } from "../base/text.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf, OK } from "../history/operation-columns.js";
 import type { Verdict } from "../verdict.js";
-import { markLoad, type RunRecord, type Finding } from "./run-record.js";
+import { blameMachine, DISK_FULL } from "./machine.js";
+import { markLoad, type RunRecord, type Remark } from "./run-record.js";
+import { describeFailure, listSilentNodes } from "./services.js";
 import { effectsOf, effectsOfRow, summarizeFaults } from "./vacuity.js";
 
 /** The strength of a pass, in words. Each is empty if there is nothing to say. */
@@ -37,10 +39,10 @@ export interface CompletionDetails extends Coverage {
 export function checkCompletion(history: History, record: RunRecord | null): Verdict<CompletionDetails> {
   const { atEnd, before } =
     record?.end === "complete"
-      ? listMissing(history, record)
+      ? (explainSilentNodes(record) ?? listMissing(history, record))
       : { atEnd: [describeEarlyEnd(history, record)], before: [] };
   const shared = (record?.sharedFiles ?? []).slice(0, 1).map((file) => `the nodes share files, such as ${file}`);
-  const reasons = [...shared, ...atEnd, ...before];
+  const reasons = [...((record?.diskFullAt ?? null) === null ? [] : [DISK_FULL]), ...shared, ...atEnd, ...before];
   const coverage = record === null ? NO_COVERAGE : describeCoverage(history, record);
   const parts = {
     "Served by": coverage.served,
@@ -54,37 +56,46 @@ export function checkCompletion(history: History, record: RunRecord | null): Ver
   return {
     checker: "completed",
     status: reasons.length === 0 ? "valid" : "unknown",
-    because: reasons.length === 0 ? covered.join(" ") : `Inconclusive: ${reasons.join("; ")}.`,
+    because: reasons.length === 0 ? covered.join(" ") : `${reasons.join("; ")}.`,
+    role: "evidence",
     witness: [],
     details: { interrupted, recovered: atEnd.length === 0, reasons, ...coverage },
   };
 }
 
-/** `invalid` if the database no longer served what it had served before, unless it or kvtest was overloaded. Null: it did. */
-export function checkRecovery(history: History, { unrecovered, trials, operations }: RunRecord): Verdict<null> | null {
+/**
+ * `invalid` if the database no longer served what it had served before the first fault. `unknown` if the machine explains that, or
+ * the history has no baseline to compare with. Null: it recovered.
+ */
+export function checkRecovery(history: History, record: RunRecord): Verdict<null> | null {
+  const { unrecovered, trials, baseline } = record;
   if (unrecovered === null) return null;
-  const { index, lost, waitedMs, lateMs, loadPerCore } = unrecovered;
+  const { index, lost, waitedMs } = unrecovered;
   const name = trials.findLast(({ from }) => from < index)?.name ?? "";
-  const what = `${(waitedMs / 1000).toFixed(0)} s after ${name === "" ? "the last fault" : `the trial "${name}"`}, ${formatList(lost)}`;
-  const verdict = { checker: "recovered", witness: [], details: null };
-  if (2 * lateMs > waitedMs) {
-    const because = `Inconclusive: ${what}, but the machine was too busy to run kvtest for ${(lateMs / 1000).toFixed(0)} s of that.`;
-    return { ...verdict, status: "unknown", because };
-  }
-  const firstFault = history.faults.find((event) => event.index < index)?.index ?? 0;
-  const early = history.operations.filter(
-    (op) => (op.completed ?? Infinity) < firstFault && effectsOf(op.f, op.value, operations).writes,
-  );
-  const [served = 0, open = 0] = ["ok", "info"].map((type) => early.filter((op) => op.type === type).length);
-  if (open > served) {
-    const because = `Inconclusive: ${what}, but ${open} of ${formatCount(early.length, "write")} got no clear answer even before the first fault; lower --rate or --clients.`;
-    return { ...verdict, status: "unknown", because };
-  }
+  const services = lost.length === 0 ? "the database did not serve its clients" : formatList(lost.map(describeFailure));
+  const what = `${(waitedMs / 1000).toFixed(0)} s after ${name === "" ? "the last fault" : `the trial "${name}"`}, ${services}`;
+  const verdict = { checker: "recovered", role: "evidence" as const, witness: [], details: null };
+  const doubt =
+    baseline === null ? "the history does not record what it served before" : blameMachine(record, unrecovered);
+  if (doubt !== null) return { ...verdict, status: "unknown", because: `${what}, but ${doubt}.` };
   const failed = history.operations.findLast((op) => op.invoked < index && op.type !== "ok");
-  const busy =
-    loadPerCore > 1 ? ` The machine was busy (a load of ${loadPerCore} per core), which may be the cause.` : "";
-  const because = `${what}. It did before the trial.${busy} To allow more time, set --recovery-timeout.`;
+  const because = `${what}. It did before the first fault. To allow more time, set --recovery-timeout.`;
   return { ...verdict, status: "invalid", because, witness: [failed?.invoked ?? index] };
+}
+
+/** Why the run ended after its baseline, with the line that the definition lacks. Null: it went on. */
+function explainSilentNodes({ serving, baseline }: RunRecord): ReturnType<typeof listMissing> | null {
+  const silent = baseline === null ? [] : listSilentNodes(serving, baseline);
+  if (baseline === null || silent.length === 0) return null;
+  const { error = "" } = baseline.failed.findLast(({ node }) => node === silent[0]) ?? {};
+  const others = serving.filter((node) => !silent.includes(node));
+  const advice = `if they need not, add "clientNodes: leader" or "clientNodes: [${others.join(", ")}]" to the definition`;
+  return {
+    atEnd: [],
+    before: [
+      `${silent.join(", ")} served no operation even without faults ("${error.slice(0, ERROR_LENGTH_MAX)}"); ${advice}`,
+    ],
+  };
 }
 
 function describeEarlyEnd({ run = [] }: History, record: RunRecord | null): string {
@@ -101,12 +112,11 @@ const FEW_SUCCESSES = 50;
 /** What is missing after the last trial, and in the trials. */
 function listMissing(history: History, record: RunRecord): Record<"atEnd" | "before", readonly string[]> {
   const columns = columnsOf(history);
-  const { count, type, f, names, node, nodes, invoked } = columns;
+  const { count, type, node, nodes, invoked } = columns;
   const [isLoad, { reverted }] = [markLoad(history), record.trials.at(-1)!];
   const [servedEver, served, failed] = [new Set<string>(), new Set<string>(), [] as Operation[]];
   let [hasWrite, hasEarlierWrite, attempted, succeeded] = [false, false, 0, 0];
   for (let row = 0; row < count; row++) {
-    if (names[f[row]!] === "dump") continue;
     const isLate = invoked[row]! > reverted;
     attempted += isLoad[row]!;
     if (type[row] !== OK) {
@@ -132,7 +142,7 @@ function listMissing(history: History, record: RunRecord): Record<"atEnd" | "bef
   const before: string[] = [];
   for (const name of record.writing ?? []) {
     const writes = history.operations.filter(
-      (op) => op.node === name && op.f !== "dump" && effectsOf(op.f, op.value, record.operations).writes,
+      (op) => op.node === name && effectsOf(op.f, op.value, record.operations).writes,
     );
     if (!silent.includes(name) && writes.length > 0 && !writes.some((op) => op.type === "ok"))
       before.push(
@@ -164,8 +174,12 @@ function quoteError(failed: readonly Operation[]): string {
 /** A trial counts as tested if one of its faults took effect. */
 function describeCoverage(history: History, record: RunRecord): Coverage {
   const facts = summarizeFaults(history, []);
-  const [tested, idle]: [string[], Finding[]] = [[], []];
-  for (const { name, from, to } of record.trials) {
+  const [tested, idle]: [string[], Remark[]] = [[], []];
+  for (const { name, from, to, cast } of record.trials) {
+    if (cast?.isConfirmed === false) {
+      idle.push({ what: name, why: "no leader was found, so it may have hit other nodes" });
+      continue;
+    }
     const own = facts.filter(({ index }) => index > from && index < to);
     const isEffective = (kind: string | null) => own.some(({ f, effective }) => f === kind && effective !== false);
     const kinds = [...new Set(own.map(({ f }) => f))];
@@ -174,6 +188,12 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
     if (missed.length > 0)
       idle.push({ what: kinds.length > 1 || name === "" ? missed.join(", ") : name, why: "no effect" });
   }
+  const failAbsent = record.baseline?.failAbsent ?? [];
+  if (failAbsent.length > 0)
+    idle.push({
+      what: "the read-back of absent keys",
+      why: `${failAbsent.join(", ")} fails to read them even without faults`,
+    });
   const byReason = new Map<string, string[]>();
   for (const { what, why } of [...idle.filter(({ what }) => !tested.includes(what)), ...(record.untested ?? [])])
     addTo(byReason, why, what);
@@ -187,11 +207,11 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
 
 function describeServed(history: History, { operations }: RunRecord): string {
   const columns = columnsOf(history);
-  const { count, type, f, names, node, nodes } = columns;
+  const { count, type, node, nodes } = columns;
   const byNode = new Map<string, { reads: boolean; writes: boolean }>();
   for (let row = 0; row < count; row++) {
     const name = nodes[node[row]!] ?? null;
-    if (name === null || names[f[row]!] === "dump") continue;
+    if (name === null) continue;
     const served = byNode.get(name) ?? byNode.set(name, { reads: false, writes: false }).get(name)!;
     if (type[row] !== OK || (served.reads && served.writes)) continue;
     served[effectsOfRow(columns, row, operations).writes ? "writes" : "reads"] = true;
@@ -210,7 +230,7 @@ function describeReadBack(history: History, { finalFrom, operations }: RunRecord
   let [writes, reads, hasRegisters] = [0, 0, true];
   for (let row = 0; row < count; row++) {
     const name = names[f[row]!]!;
-    if (type[row] !== OK || name === "dump") continue;
+    if (type[row] !== OK) continue;
     hasRegisters &&= ["read", "write", "cas"].includes(name);
     if (invoked[row]! > (finalFrom ?? Infinity)) {
       reads++;

@@ -1,6 +1,7 @@
 /** Details of the convergence verdict: the states of the replicas after all faults have ended. */
 
 import type { Json } from "../history/event.js";
+import type { Validity } from "../verdict.js";
 
 /** One dump of one replica. */
 interface ReplicaState {
@@ -23,8 +24,23 @@ export interface LostWrite {
   readonly invoked: number;
 }
 
+/** What one read-back of a run found. */
+export interface ComparisonResult {
+  /** The index of the event that ended it. */
+  readonly at: number;
+  readonly agreement: Validity;
+  /** The number of acknowledged writes that it was the first to miss on every replica. Null: not measured. */
+  readonly lost: number | null;
+  /** The number of keys of transactions that had the value of an earlier write, which may or may not be a loss. */
+  readonly older: number;
+}
+
 /** The `details` of `checkConvergence`. */
 export interface ConvergenceDetails {
+  /** Only for runs of kvtest: each comparison of the replicas, and the event and the source of the one that the other fields describe. */
+  readonly comparisons?: readonly ComparisonResult[];
+  readonly at?: number;
+  readonly source?: "dump" | "reads";
   readonly agreed: boolean;
   /**
    * Convergence time: from the last fault's end or the last write's completion, whichever is later, to the end of the

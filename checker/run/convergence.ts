@@ -2,10 +2,10 @@
 
 import { formatValue } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
-import { eventsOf, type History } from "../history/operation.js";
+import { cutHistory, eventsOf, type History, type Operation } from "../history/operation.js";
 import type { Validity, Verdict } from "../verdict.js";
 
-import type { ConvergenceDetails, Disagreement } from "./convergence-details.js";
+import type { ComparisonResult, ConvergenceDetails, Disagreement } from "./convergence-details.js";
 import { type Dump, type DumpRounds, collectDumpRounds } from "./rounds.js";
 import {
   type LostWriteOperation,
@@ -18,7 +18,8 @@ import {
 import { findDisappearedWrites } from "../staleness/lost.js";
 import { formatCount, formatList } from "../base/text.js";
 import { addTo } from "../base/lists.js";
-import { readRunRecord, type ReplicaWait } from "./run-record.js";
+import { blameMachine } from "./machine.js";
+import { readRunRecord, type RecordedWait, type ReplicaWait } from "./run-record.js";
 
 /** Histories of kvtest record how the run waited for the replicas, and need only `isWeak`. */
 export interface ConvergenceOptions {
@@ -35,6 +36,7 @@ export interface ConvergenceOptions {
 
 const FINDINGS_MAX = 50;
 const FINAL_KEYS_MAX = 100;
+const LOST_LISTED_MAX = 100_000;
 
 /**
  * Uses the `dump` operations: each ok result is the state `{ [key]: sibling values }` of one node. Only dumps invoked
@@ -50,19 +52,71 @@ const FINAL_KEYS_MAX = 100;
  * harness waited long enough (`timeoutMs`). Lost writes and phantom values need no such assumption once the replicas
  * agree. Keys changed by operations other than read, write and cas are compared between replicas, but not searched for
  * lost writes and phantom values.
+ *
+ * A run of kvtest compares the replicas after each trial, and each comparison is judged by itself. The first one that is invalid
+ * decides, so a later trial cannot erase it. Otherwise the last one does. Lost writes are counted over all of them.
  */
-export const checkConvergence = (history: History, options: ConvergenceOptions = {}): Verdict<ConvergenceDetails> => {
+export function checkConvergence(history: History, options: ConvergenceOptions = {}): Verdict<ConvergenceDetails> {
+  const { waits = [], finalFrom = null } = readRunRecord(history) ?? {};
+  const final = waits.at(-1) !== undefined && waits.at(-1)!.index > (finalFrom ?? Infinity) ? waits.at(-1)! : null;
+  const compare = (wait: RecordedWait): Verdict<ConvergenceDetails> => {
+    const keys = wait.keys && new Set(wait.keys);
+    const isCompared = ({ key }: Operation): boolean => key === null || keys?.has(key) !== false;
+    return compareStates(cutHistory(history, wait.index + 1, isCompared), wait, options, wait.from);
+  };
+  // Where the run saw equal replicas with every acknowledged write, there is nothing to look for.
+  const earlier = waits
+    .filter((wait) => wait !== final)
+    .map((wait) => ({ wait, verdict: wait.outcome === "agreed" ? null : compare(wait) }));
+  const last = final?.keys === undefined ? compareStates(history, final, options) : compare(final);
+  const all = [...earlier, ...(final === null ? [] : [{ wait: final, verdict: last }])];
+  const verdicts = [...earlier.flatMap(({ verdict }) => verdict ?? []), last];
+  const shown = verdicts.find(({ status }) => status === "invalid") ?? last;
+  const lostAt = new Set<number>();
+  const comparisons = all.map(({ wait, verdict }): ComparisonResult => {
+    const { lostAt: own = [], lostCount = null } = verdict?.details ?? { lostCount: 0 };
+    const known = lostAt.size;
+    for (const invoked of own) lostAt.add(invoked);
+    return {
+      at: wait.index,
+      agreement: verdict?.status ?? (wait.skipped.length > 0 ? "unknown" : "valid"),
+      lost: wait.shortfall?.lost ?? (lostCount === null ? null : lostAt.size - known),
+      older: wait.shortfall?.older ?? 0,
+    };
+  });
+  for (const invoked of last.details.lostAt ?? []) lostAt.add(invoked);
+  const lostCount = lostAt.size + waits.reduce((sum, { shortfall }) => sum + (shortfall?.lost ?? 0), 0);
+  const isMeasured = lostCount > 0 || last.details.lostCount !== null || final?.shortfall !== undefined;
+  const lost = new Map(verdicts.flatMap(({ details }) => details.lost).map((write) => [write.invoked, write]));
+  const details = {
+    ...shown.details,
+    lost: [...lost.values()].slice(0, FINDINGS_MAX),
+    lostAt: [...lostAt].slice(0, LOST_LISTED_MAX),
+    lostCount: isMeasured ? lostCount : null,
+    disappearedCount: (last.details.disappearedCount ?? 0) + comparisons.reduce((sum, { older }) => sum + older, 0),
+    ...(waits.length > 0 && { comparisons }),
+  };
+  return { ...shown, details };
+}
+
+/** Judges the dumps at the end of a history. Values that nobody wrote are looked for in all dumps after the event `from`. */
+const compareStates = (
+  history: History,
+  wait: RecordedWait | null,
+  options: ConvergenceOptions,
+  from = -1,
+): Verdict<ConvergenceDetails> => {
   const record = readRunRecord(history);
-  const wait = record?.wait ?? null;
   const replicas = wait?.replicas ?? options.replicas;
-  const quiet = collectDumpRounds(history);
+  const quiet = collectDumpRounds(history, wait);
+  const excuse = record === null || wait?.outcome !== "stalled" ? null : blameMachine(record, wait);
   // Without dumps there is nothing to compare the written values with.
   const written = quiet.dumps.length === 0 ? null : collectWrittenValues(history);
   const final = findFinalStates(quiet, replicas);
   const waitedMs = quietTimeMs(final.states, quiet);
   const settled =
     quiet.disturbance.openFaults.length === 0 &&
-    (record === null ? waitedMs >= (options.timeoutMs ?? 0) : wait?.outcome === "stalled");
+    (record === null ? waitedMs >= (options.timeoutMs ?? 0) : wait?.outcome === "stalled" && excuse === null);
   const differing = final.disagreements;
   // A replica that was not read, or is still catching up, may have a write that the others lack.
   const isAtRest = differing.length === 0 ? record === null || (wait !== null && wait.outcome !== "changing") : settled;
@@ -76,10 +130,17 @@ export const checkConvergence = (history: History, options: ConvergenceOptions =
     waitedMs,
     settled,
     wait,
+    excuse,
     lost,
     isLossMeasured: canLose && hasRegisters,
     disappeared: written === null ? 0 : countDisappeared(written, lost),
-    phantoms: written === null ? [] : findPhantomValues(quiet.dumps, written),
+    phantoms:
+      written === null
+        ? []
+        : findPhantomValues(
+            quiet.dumps.filter(({ op }) => op.invoked > from),
+            written,
+          ),
     agreement: findAgreement(quiet, replicas),
   };
   const bad = (differing.length > 0 && settled) || findings.phantoms.length > 0;
@@ -133,7 +194,9 @@ interface Findings {
   readonly final: Final;
   readonly waitedMs: number;
   readonly settled: boolean;
-  readonly wait: ReplicaWait | null;
+  readonly wait: RecordedWait | null;
+  /** Why the machine explains that the replicas did not catch up in time. */
+  readonly excuse: string | null;
   readonly isLossMeasured: boolean;
   readonly lost: readonly LostWriteOperation[];
   /** Acknowledged writes that a later read no longer showed, without those in `lost`. */
@@ -230,7 +293,9 @@ const detailsOf = ({
   disappeared,
   phantoms,
   agreement,
+  wait,
 }: Findings): ConvergenceDetails => ({
+  ...(wait !== null && { at: wait.index, source: wait.source }),
   agreed: agreement.agreed,
   timeToAgreeMs: agreement.afterMs,
   differedForMs: agreement.differedForMs,
@@ -241,7 +306,7 @@ const detailsOf = ({
   disagreementCount: final.disagreements.length,
   disagreements: final.disagreements.slice(0, FINDINGS_MAX),
   lost: lost.slice(0, FINDINGS_MAX).map(({ key, value, invoked }) => ({ key, value, invoked })),
-  lostAt: lost.slice(0, 100_000).map(({ invoked }) => invoked),
+  lostAt: lost.map(({ invoked }) => invoked),
   lostCount: isLossMeasured ? lost.length : null,
   disappearedCount: disappeared,
   phantoms: phantoms.slice(0, FINDINGS_MAX).map(({ key, value, node }) => ({ key, value, node })),
@@ -255,14 +320,15 @@ const collectWitness = ({ final, phantoms, settled }: Findings): number[] =>
     ...phantoms.slice(0, FINDINGS_MAX).map(({ dump }) => dump),
   ]);
 
-const describeAgreement = ({ final, agreement }: Findings): string => {
+const describeAgreement = ({ final, agreement, wait }: Findings): string => {
   const { states, keys } = final;
-  const agree = states.length === 1 ? "The only replica was read" : `All ${states.length} replicas agree`;
+  const all = wait?.source === "reads" ? `Reads at all ${states.length} nodes` : `All ${states.length} replicas`;
+  const agree = states.length === 1 ? "The only replica was read" : `${all} agree`;
   const afterMs = agreement.afterMs ?? 0;
   return `${agree} on ${formatCount(keys.length, "key")}, ${afterMs.toFixed(0)} ms after the last fault and write.`;
 };
 
-const describeUnknown = ({ quiet, final, waitedMs, wait }: Findings): string => {
+const describeUnknown = ({ quiet, final, waitedMs, wait, excuse }: Findings): string => {
   if (quiet.dumps.length === 0) return "The state of no replica could be read, so convergence cannot be checked.";
   if (quiet.rounds.length === 0) return "No replica state was recorded after the last fault and write.";
   const differ = final.disagreements.length > 0 ? `${describeDisagreement(final)}, but ` : "";
@@ -271,6 +337,7 @@ const describeUnknown = ({ quiet, final, waitedMs, wait }: Findings): string => 
     return `${differ}fault ${openFaults.map(({ fault, f }) => `${fault} (${f})`).join(", ")} never ended.`;
   }
   const waited = `kvtest waited ${formatSeconds(wait?.waitedMs ?? 0)}; ${ALLOW_MORE}`;
+  if (differ !== "" && excuse !== null) return `${differ}${excuse}.`;
   if (wait?.outcome === "changing") return `The replicas were still changing. ${waited}`;
   if (differ !== "" && wait?.outcome === "abandoned")
     return `${differ}kvtest did not wait, because the run had failed.`;

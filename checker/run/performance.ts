@@ -115,7 +115,7 @@ class Selection {
     this.#rows = rows;
     const isOwn = samples.isWrite.map((writes, row) => {
       const name = columns.names[columns.f[row]!];
-      return Number((writes === 1) === (kind === "write") && name === (f ?? name) && name !== "dump");
+      return Number((writes === 1) === (kind === "write") && name === (f ?? name));
     });
     this.#isOwn = (row) => isOwn[row] === 1;
     this.#trials = listTrials(history).map((trial) => {

@@ -5,7 +5,7 @@ import type { FaultEvent, Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf, FAIL, NEVER } from "../history/operation-columns.js";
 import { isArray } from "../base/json.js";
-import { listTrials, readRunRecord } from "./run-record.js";
+import { listTrials, readRunRecord, type RecordedWait } from "./run-record.js";
 import { effectsOfRow } from "./vacuity.js";
 
 /** The values that one replica held for one key: never empty, sorted, distinct. */
@@ -46,20 +46,20 @@ export interface DumpRounds {
   readonly dumps: readonly Dump[];
 }
 
-export const collectDumpRounds = (history: History): DumpRounds => {
+/** `wait`: the comparison of the replicas that ends the history, if kvtest recorded one. */
+export const collectDumpRounds = (history: History, wait: RecordedWait | null): DumpRounds => {
   const disturbance = findLastDisturbance(history);
-  const hasDumps = columnsOf(history).names.includes("dump");
-  const attempts = hasDumps ? history.operations.filter((op) => op.f === "dump" && op.node !== null) : [];
+  const attempts = (history.dumps ?? []).filter((op) => op.node !== null);
   const dumps = new Map<Operation, Dump>();
   for (const op of attempts) {
     const dump = parseDump(op);
     if (dump !== null) dumps.set(op, dump);
   }
   return {
-    nodes: readRunRecord(history)?.wait?.nodes.toSorted() ?? nodesOf(history),
+    nodes: wait?.nodes.toSorted() ?? nodesOf(history),
     disturbance,
     rounds: groupIntoRounds(
-      attempts.filter((op) => op.invoked > disturbance.index),
+      attempts.filter((op) => op.invoked > Math.max(disturbance.index, wait?.from ?? -1)),
       dumps,
     ),
     dumps: [...dumps.values()],
@@ -83,10 +83,11 @@ const groupIntoRounds = (attempts: readonly Operation[], dumps: ReadonlyMap<Oper
   return rounds.map((round) => round.dumps);
 };
 
-/** All nodes named by operations, sorted. */
+/** All nodes named by operations and dumps, sorted. */
 const nodesOf = (history: History): string[] => {
   const { node, nodes } = columnsOf(history);
-  return [...new Set(node)].flatMap((each) => nodes[each] ?? []).sort();
+  const dumped = (history.dumps ?? []).flatMap((dump) => dump.node ?? []);
+  return [...new Set([...[...new Set(node)].flatMap((each) => nodes[each] ?? []), ...dumped])].sort();
 };
 
 const findLastDisturbance = (history: History): Disturbance => {
@@ -100,7 +101,7 @@ const findLastDisturbance = (history: History): Disturbance => {
     index = otherIndex;
     time = otherTime;
   };
-  const looks = names.map((name) => name === "read" || name === "dump");
+  const looks = names.map((name) => name === "read");
   for (let row = 0; row < count; row++) {
     if (looks[f[row]!] === true || type[row] === FAIL) continue;
     if (invoked[row]! > finalFrom && !effectsOfRow(columnsOf(history), row, readRunRecord(history)?.operations).writes)

@@ -7,14 +7,15 @@ import type { RunEvent } from "../history/event.js";
 import type { History } from "../history/operation.js";
 import { columnsOf, NEVER } from "../history/operation-columns.js";
 import { faultIntervals } from "./fault-times.js";
+import type { FailedService, Service } from "./services.js";
 
 /** The values of run events, by their `f`. */
 export type RunEventValues = {
   readonly start: RunPlan;
+  readonly baseline: Baseline;
   readonly exit: NodeExit;
   readonly unsent: readonly UnsentEntry[];
-  /** A trial begins. `isFullSpeed`: no operation is due in it. */
-  readonly trial: { readonly name: string; readonly isFullSpeed?: true };
+  readonly trial: TrialStart;
   /** A trial has waited for the cluster to go on without a node. `ms`: from the fault until it did; null: not within the trial. */
   readonly failover: { readonly ms: number | null };
   /** Its time is over and its faults are reverted. The clients go on until the database serves them again. */
@@ -24,6 +25,12 @@ export type RunEventValues = {
   readonly "read-back": null;
   /** The database reports another leader. Null: none. */
   readonly leader: string | null;
+  /** A timer of kvtest has fired so many milliseconds late. */
+  readonly late: { readonly ms: number };
+  /** The disk that the nodes and the run write to is full. */
+  readonly "disk-full": null;
+  /** What the plan did not test, and the ids of the planned faults whose trials did not begin. */
+  readonly "left-out": { readonly untested: readonly Remark[]; readonly faults: readonly string[] };
   /** The last trial has ended. What follows is the final phase. */
   readonly final: null;
   /** Every final read has succeeded. */
@@ -41,15 +48,42 @@ export type FileFindings = {
   readonly shared: readonly string[];
 };
 
-export type RunPlan = {
-  /** Ids of the planned faults. */
+/** What the cluster did before the first fault, as far as probes could measure it. */
+export type Baseline = {
+  /** What each node served. Empty: the workload or the database allows no probes. */
+  readonly services: readonly Service[];
+  /** What they did not serve. */
+  readonly failed: readonly FailedService[];
+  /** The nodes that answer the read of a key that does not exist with an error. */
+  readonly failAbsent: readonly string[];
+  /** Operations per second that the database sustained; it may be capable of more. Null: no limit was found. */
+  readonly rate: number | null;
+  /** Null: no node leads, or kvtest cannot tell which. */
+  readonly leader: string | null;
+};
+
+export type TrialStart = {
+  readonly name: string;
+  /** The ids of the faults that must begin for the run to pass. */
   readonly faults: readonly string[];
+  /** The clients do not wait between operations, so none is ever due. */
+  readonly isFullSpeed?: true;
+  /**
+   * For a trial with roles: the node of the role that its name has, or else of `role`. `isConfirmed` is false if no leader was found,
+   * so that the node is a guess.
+   */
+  readonly cast?: { readonly node: string; readonly role?: string; readonly isConfirmed: boolean };
+};
+
+export type RunPlan = {
   /** Nodes that must each serve clients. Empty: any node will do, for example the current leader. */
   readonly serving: readonly string[];
   /** Kinds of faults that nobody asked for by name, or that the nodes need not notice. They need no effect. */
   readonly optional: readonly string[];
   /** For a workload of the user: which operations are reads and which are writes. Absent: their names tell. */
   readonly operations?: { readonly [f: string]: Json };
+  /** Whether the reads after each trial are all that the checker of the workload needs. */
+  readonly readsBack?: boolean;
   /** Whether kvtest would notice that a node exits. */
   readonly seesExits: boolean;
   /** Writes are sent to the leader, so the node that accepts one leads. */
@@ -60,31 +94,24 @@ export type RunPlan = {
 } & DataCoverage;
 
 /** A trial or a kind of data, such as "deletes" or the name of a shape, and what was found out about it. */
-export type Finding = { readonly what: string; readonly why: string };
+export type Remark = { readonly what: string; readonly why: string };
 
 /** Which data an external database gets, and what the run leaves out. */
 export type DataCoverage = {
   /** The names of the shapes in use; see `../shapes.ts`. */
   readonly shapes?: readonly string[];
-  readonly untested?: readonly Finding[];
+  readonly untested?: readonly Remark[];
   /** The shapes that the database accepted before the run, and did not return as they were. */
-  readonly changed?: readonly Finding[];
+  readonly changed?: readonly Remark[];
+  /** The shapes after which a node exited or the writes failed, before the run. */
+  readonly harmful?: readonly Remark[];
 };
 
 /** What the database served before a trial, and no longer did after it. */
-type LostService = {
-  /** Such as `n2 serves no write ("error: HTTP 503")`. */
-  readonly lost: readonly string[];
-  readonly waitedMs: number;
-  /** For how much of that time kvtest's own timers were overdue. */
-  readonly lateMs: number;
-  /** The load average of the machine per core at the end of that time; 0 in a simulation. */
-  readonly loadPerCore: number;
-};
+type LostService = { readonly lost: readonly FailedService[]; readonly waitedMs: number };
 
 /** The event indexes and times (ms) at which a trial began and its faults had been reverted. */
-export interface RecordedTrial {
-  readonly name: string;
+export interface RecordedTrial extends Pick<TrialStart, "name" | "faults" | "cast"> {
   readonly isFullSpeed: boolean;
   readonly from: number;
   readonly reverted: number;
@@ -124,7 +151,7 @@ export type NodeExit = {
 /**
  * How the wait for the replicas ended. agreed: they are equal. stalled: new writes were acknowledged, and nothing else changed
  * for `waitedMs`; those in `behind` did not get all of them. not-replicating: no new write succeeded. changing: they never rested.
- * abandoned: the run had failed already.
+ * abandoned: kvtest gave up early, because the verdict did not depend on them.
  */
 const WAIT_OUTCOMES = ["agreed", "stalled", "not-replicating", "changing", "abandoned"] as const;
 
@@ -139,19 +166,42 @@ export type ReplicaWait = {
   readonly addsClaim?: boolean;
   /** Number of nodes that hold each key; null: all. */
   readonly replicas: number | null;
+  /** How the states were read. Answers to reads may come from another node, so their agreement says less. */
+  readonly source: "dump" | "reads";
+  /** The keys that were compared. Absent: all. */
+  readonly keys?: readonly string[];
+  /**
+   * For workloads of transactions: the least number of acknowledged writes that no replica had, the number of keys with the value of
+   * an earlier write, and some of the keys. Absent: not measured.
+   */
+  readonly shortfall?: { readonly lost: number; readonly older: number; readonly keys: readonly string[] };
 };
 
+/** The index of an event, and its time in ns. */
+type Recorded<Value> = Value & { readonly index: number; readonly time: number };
+
+/** `from`: the index of the event that precedes its first dump. */
+export type RecordedWait = Recorded<ReplicaWait> & { readonly from: number };
+
 export interface RunRecord extends RunPlan {
-  readonly exits: readonly (NodeExit & { readonly index: number; readonly time: number })[];
+  /** The ids of the planned faults. */
+  readonly faults: readonly string[];
+  /** Null: the history records none. */
+  readonly baseline: Baseline | null;
+  readonly exits: readonly Recorded<NodeExit>[];
   /** At least one: a history that records none is one trial. */
   readonly trials: readonly RecordedTrial[];
-  readonly unrecovered: (LostService & { readonly index: number }) | null;
+  readonly unrecovered: Recorded<LostService> | null;
+  readonly late: readonly Recorded<{ readonly ms: number }>[];
+  /** The index of the first event that found the disk full; null: none did. */
+  readonly diskFullAt: number | null;
   /** Index of the event that begins the final phase; null: the run did not get there. */
   readonly finalFrom: number | null;
   readonly hasFinalReads: boolean;
   readonly sharedFiles?: readonly string[];
   readonly earlierFiles?: readonly string[];
-  readonly wait: ReplicaWait | null;
+  /** Each comparison of the replicas, in their order. */
+  readonly waits: readonly RecordedWait[];
   /** missing: the history stops before the end of the run, for example because kvtest was killed. */
   readonly end: "complete" | "interrupted" | "missing";
 }
@@ -164,53 +214,88 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
   const { operations = null } = plan;
   const { shared, earlier } = fieldsOf(last("files")?.value);
   const unrecovered = last("unrecovered");
-  const { lost, waitedMs, lateMs, loadPerCore } = fieldsOf(unrecovered?.value);
-  const wait = fieldsOf(last("replicas")?.value);
-  const outcome = WAIT_OUTCOMES.find((one) => one === wait["outcome"]);
+  const { lost, waitedMs } = fieldsOf(unrecovered?.value);
+  const all = (f: keyof RunEventValues) => run.filter((event) => event.f === f);
+  const leftOut = fieldsOf(last("left-out")?.value);
+  const trials = parseTrials(run);
   const { interrupted } = fieldsOf(last("end")?.value);
   return {
-    faults: textsOf(plan["faults"]),
+    faults: [...textsOf(plan["faults"]), ...trials.flatMap(({ faults }) => faults), ...textsOf(leftOut["faults"])],
+    baseline: parseBaseline(last("baseline")?.value),
     serving: textsOf(plan["serving"]),
     optional: textsOf(plan["optional"]),
     ...(isObject(operations) && { operations }),
+    readsBack: plan["readsBack"] === true,
     seesExits: plan["seesExits"] === true,
     ...(plan["writesShowLeader"] === true && { writesShowLeader: true }),
     ...(plan["writing"] !== undefined && { writing: textsOf(plan["writing"]) }),
     load: parseLoad(plan["load"]),
     shapes: textsOf(plan["shapes"]),
-    untested: parseFindings(plan["untested"]),
-    changed: parseFindings(plan["changed"]),
-    exits: run.filter(({ f }) => f === "exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
-    trials: parseTrials(run),
+    untested: [...parseRemarks(leftOut["untested"]), ...parseRemarks(plan["untested"])],
+    changed: parseRemarks(plan["changed"]),
+    harmful: parseRemarks(plan["harmful"]),
+    exits: all("exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
+    trials,
     unrecovered: unrecovered
-      ? {
-          index: unrecovered.index,
-          lost: textsOf(lost),
-          waitedMs: toNumber(waitedMs),
-          lateMs: toNumber(lateMs),
-          loadPerCore: toNumber(loadPerCore),
-        }
+      ? { index: unrecovered.index, time: unrecovered.time, lost: parseServices(lost), waitedMs: toNumber(waitedMs) }
       : null,
+    late: all("late").map(({ index, time, value }) => ({ index, time, ms: toNumber(fieldsOf(value)["ms"]) })),
+    diskFullAt: all("disk-full")[0]?.index ?? null,
     finalFrom: last("final")?.index ?? null,
     ...(last("files") && { sharedFiles: textsOf(shared), earlierFiles: textsOf(earlier) }),
     hasFinalReads: last("final-reads") !== undefined,
-    wait:
-      outcome === undefined
-        ? null
-        : {
-            outcome,
-            waitedMs: toNumber(wait["waitedMs"]),
-            nodes: textsOf(wait["nodes"]),
-            skipped: textsOf(wait["skipped"]),
-            behind: textsOf(wait["behind"]),
-            addsClaim: wait["addsClaim"] === true,
-            replicas: typeof wait["replicas"] === "number" ? wait["replicas"] : null,
-          },
+    waits: parseWaits(run),
     end: interrupted === true ? "interrupted" : interrupted === false && last("start") ? "complete" : "missing",
   };
 });
 
-const parseFindings = (value: Json = null): readonly Finding[] =>
+function parseBaseline(value: Json | undefined): Baseline | null {
+  if (value === undefined) return null;
+  const { services, failed, failAbsent, rate, leader } = fieldsOf(value);
+  return {
+    services: parseServices(services),
+    failed: parseServices(failed),
+    failAbsent: textsOf(failAbsent),
+    rate: typeof rate === "number" ? rate : null,
+    leader: typeof leader === "string" ? leader : null,
+  };
+}
+
+const parseServices = (value: Json = null): readonly FailedService[] =>
+  (isArray(value) ? value.map(fieldsOf) : []).flatMap(({ node, kind, error }) =>
+    kind === "read" || kind === "write" || kind === "operation"
+      ? { node: typeof node === "string" ? node : null, kind, error: typeof error === "string" ? error : "" }
+      : [],
+  );
+
+function parseWaits(run: readonly RunEvent[]): readonly RecordedWait[] {
+  let from = -1;
+  return run.flatMap(({ f, index, time, value }): RecordedWait | [] => {
+    const before = from;
+    if (f === "read-back" || f === "final" || f === "replicas") from = index;
+    const wait = fieldsOf(value);
+    const outcome = WAIT_OUTCOMES.find((one) => f === "replicas" && one === wait["outcome"]);
+    if (outcome === undefined) return [];
+    const { lost, older, keys } = fieldsOf(wait["shortfall"]);
+    return {
+      index,
+      time,
+      from: before,
+      outcome,
+      waitedMs: toNumber(wait["waitedMs"]),
+      nodes: textsOf(wait["nodes"]),
+      skipped: textsOf(wait["skipped"]),
+      behind: textsOf(wait["behind"]),
+      addsClaim: wait["addsClaim"] === true,
+      replicas: typeof wait["replicas"] === "number" ? wait["replicas"] : null,
+      source: wait["source"] === "reads" ? "reads" : "dump",
+      ...(wait["keys"] !== undefined && { keys: textsOf(wait["keys"]) }),
+      ...(isCount(lost) && isCount(older) && { shortfall: { lost, older, keys: textsOf(keys) } }),
+    };
+  });
+}
+
+const parseRemarks = (value: Json = null): readonly Remark[] =>
   (isArray(value) ? value.map(fieldsOf) : []).flatMap(({ what, why }) =>
     typeof what === "string" && typeof why === "string" ? { what, why } : [],
   );
@@ -222,9 +307,14 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
     const own = run.slice(start + 1, starts[i + 1]);
     const stop = own.find(({ f }) => f === "read-back" || f === "final") ?? next;
     const end = own.find(({ f }) => f === "reverted") ?? stop;
-    const { name, isFullSpeed } = fieldsOf(begin?.value);
+    const { name, faults, isFullSpeed, cast } = fieldsOf(begin?.value);
+    const { role, node, isConfirmed } = fieldsOf(cast);
     return {
       name: typeof name === "string" ? name : "",
+      faults: textsOf(faults),
+      ...(typeof node === "string" && {
+        cast: { node, ...(typeof role === "string" && { role }), isConfirmed: isConfirmed === true },
+      }),
       isFullSpeed: isFullSpeed === true,
       from: begin?.index ?? -1,
       reverted: end?.index ?? Infinity,
@@ -262,7 +352,7 @@ export function readUnsent(history: History): readonly UnsentEntry[] | null {
 
 const isCount = (value: Json | undefined): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
 
-function parseExit(value: Json): NodeExit {
+export function parseExit(value: Json): NodeExit {
   const { node, state, status, log, allowed } = fieldsOf(value);
   return {
     node: typeof node === "string" ? node : "a node",
@@ -284,7 +374,7 @@ const textsOf = (value: Json | undefined): readonly string[] =>
  * fault hits its own client, whose waiting says nothing about the database.
  */
 export const markLoad = memoize((history: History): Uint8Array => {
-  const { count, invoked, completed, process, f, names } = columnsOf(history);
+  const { count, invoked, completed, process } = columnsOf(history);
   const isLoad = new Uint8Array(count);
   for (const { from, reverted } of listTrials(history))
     isLoad.fill(1, countBelow(invoked, from), countBelow(invoked, reverted));
@@ -297,6 +387,5 @@ export const markLoad = memoize((history: History): Uint8Array => {
       if ((completed[row] === NEVER || completed[row]! > from) && clients.includes(process[row]! % threads))
         isLoad[row] = 0;
   }
-  const dump = names.indexOf("dump");
-  return dump < 0 ? isLoad : isLoad.map((mark, row) => (f[row] === dump ? 0 : mark));
+  return isLoad;
 });

@@ -4,6 +4,7 @@ import { formatCount } from "../base/text.js";
 import type { History } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
 import { faultIntervals } from "./fault-times.js";
+import { blameMachine } from "./machine.js";
 import type { RunRecord } from "./run-record.js";
 
 type RecordedExit = RunRecord["exits"][number];
@@ -32,7 +33,7 @@ export function checkSurvival(history: History, record: RunRecord): Verdict<Surv
   const [first] = crashes;
   if (first === undefined) {
     const because = record.seesExits ? describeAllowed(allowed) : "kvtest cannot see the processes of this cluster.";
-    return { checker: "survived", status: "valid", because, witness: [], details };
+    return { checker: "survived", role: "evidence", status: "valid", because, witness: [], details };
   }
   const others = [...new Set(crashes.map(({ node }) => node))].filter((node) => node !== first.node);
   const lastLine =
@@ -40,6 +41,7 @@ export function checkSurvival(history: History, record: RunRecord): Verdict<Surv
   const hint = first.state === "not-ready" ? "To allow more time, set --recovery-timeout. " : "";
   return {
     checker: "survived",
+    role: "evidence",
     status: "invalid",
     because: `${describeExit(first)}.${others.length === 0 ? "" : ` Also failed: ${others.join(", ")}.`} ${hint}${lastLine}`,
     witness: details.crashes.map(({ index }) => index),
@@ -64,9 +66,17 @@ function describeAllowed([first, ...others]: readonly RecordedExit[]): string {
 }
 
 /** Circumstances under which an exit proves nothing. A node that stays down still keeps the run from passing. */
-function findExcuse({ state, status, index, log }: RecordedExit, history: History, record: RunRecord): string | null {
+function findExcuse(
+  { state, status, index, time, log }: RecordedExit,
+  history: History,
+  record: RunRecord,
+): string | null {
   if (record.end !== "complete" && /SIG(?:TERM|INT|HUP|KILL)/.test(status))
     return "the signal that ended the run may have reached it too";
+  // Only a node that was not ready in time has missed a deadline. It had that time since the faults were reverted.
+  const revertedMs = record.trials.findLast(({ reverted }) => reverted < index)?.toMs ?? 0;
+  const machine = blameMachine(record, { index, time, waitedMs: state === "not-ready" ? time / 1e6 - revertedMs : 0 });
+  if (machine !== null) return machine;
   if (state === "running") return null;
   if (log.some((line) => /address (?:is )?already in use|EADDRINUSE/i.test(line))) return "its port was not free";
   if (record.trials.some(({ reverted, to }) => reverted < index && index < to)) return null;
@@ -75,4 +85,11 @@ function findExcuse({ state, status, index, log }: RecordedExit, history: Histor
   // One of them is the fault that stopped the node.
   const active = faults.filter(({ from, to }) => from < index && index < to);
   return active.length > 1 ? "another fault was active while it started" : null;
+}
+
+/** `invalid` if a key or value made a node exit, or made the database stop accepting writes. Null: none did. */
+export function checkRobustness({ harmful = [] }: RunRecord): Verdict<null> | null {
+  if (harmful.length === 0) return null;
+  const because = `${harmful.map(({ what, why }) => `${what}: ${why}`).join("; ")}.`;
+  return { checker: "robust", status: "invalid", because, witness: [], details: null };
 }

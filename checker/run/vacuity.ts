@@ -60,7 +60,8 @@ export const checkVacuity = (
   return {
     checker: "not-vacuous",
     status: reasons.length === 0 ? "valid" : "unknown",
-    because: reasons.length === 0 ? describeCounts(counts, faults, both) : `Inconclusive: ${reasons.join("; ")}.`,
+    because: reasons.length === 0 ? describeCounts(counts, faults, both) : `${reasons.join("; ")}.`,
+    role: "evidence",
     witness: [],
     details: { ...counts, faults, reasons },
   };
@@ -117,7 +118,6 @@ const countEffects = (
 ): { readonly okReads: number; readonly okWrites: number; readonly both: number } => {
   const columns = columnsOf(history);
   const { type, f, names, value, result } = columns;
-  const dump = names.indexOf("dump");
   const byName = names.map((name) => {
     if (name === "txn" || declared !== undefined) return null;
     const own = model !== undefined && declares(model, name) ? model.operations![name]! : null;
@@ -128,7 +128,7 @@ const countEffects = (
   });
   let [okReads, okWrites, both] = [0, 0, 0];
   for (let row = 0; row < type.length; row++) {
-    if (type[row] !== OK || f[row] === dump) continue;
+    if (type[row] !== OK) continue;
     const plain = (columns.transaction?.[row] ?? -1) === -1 ? byName[f[row]!]! : null;
     const { reads: shows, writes } = plain ?? effectsOfRow(columns, row, declared);
     const answer = result[row]!;
@@ -240,13 +240,12 @@ const faultEventIntervals = (history: History) =>
 
 const countOverlapping = (history: History, spans: readonly Interval[]): number => {
   if (spans.length === 0) return 0;
-  const { f, names, invoked, completed } = columnsOf(history);
-  const dump = names.indexOf("dump");
+  const { f, invoked, completed } = columnsOf(history);
   const disjoint = mergeIntervals(spans);
   let count = 0;
   for (let row = 0; row < f.length; row++) {
     const end = completed[row] === NEVER ? Number.POSITIVE_INFINITY : completed[row]!;
-    if (f[row] !== dump && overlapsAny(disjoint, invoked[row]!, end)) count++;
+    if (overlapsAny(disjoint, invoked[row]!, end)) count++;
   }
   return count;
 };
@@ -302,7 +301,7 @@ interface FaultFacts {
   readonly evidence: string | null;
   /** The nodes went around it, so its effect was not tested, whatever other faults did. Absent: no. */
   readonly bypassed?: boolean;
-  /** Number of operations, without dumps, that overlap the fault. */
+  /** Number of operations that overlap the fault. */
   readonly overlapped: number;
 }
 

@@ -5,7 +5,7 @@ import { type FaultDefinition, needNodeMethods } from "../fault-definition.js";
 import { describeTargets, explainMissing, type InjectionContext } from "../inject/injection-context.js";
 import { type Draws, numberParam, type Values, wordParam } from "../schedule/fault-params.js";
 import { parseNumber, parseTime } from "../schedule/statement-values.js";
-import { placeOnRunningNodes } from "../schedule/placement.js";
+import { drawNodes } from "../schedule/draw-targets.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { ClockSetting, FaultEvidence, InjectionResult, Target } from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
@@ -48,8 +48,7 @@ export const CLOCK: FaultDefinition<typeof fields> = {
     rate: (rate) => ({ skew: { kind: "rate", rate: parseNumber(rate) } }),
   },
   params: [SKEWS, DISTANCE, PERIOD, RATE],
-  drawFields: (draws) => ({ skew: drawSkew(draws) }),
-  place: placeOnRunningNodes,
+  draw: (context) => ({ who: drawNodes(context, "minority"), skew: drawSkew(context) }),
   inject: setClocks,
   describe: ({ skew }, nodes) => {
     if (skew.kind === "rate") return `clock of ${nodes} runs ${skew.rate} times as fast`;

@@ -2,9 +2,7 @@
 
 import type { FaultDefinition } from "../fault-definition.js";
 import { describeTargets, unsupported } from "../inject/injection-context.js";
-import { createDraw } from "../schedule/draw.js";
-import { planWindows } from "../schedule/fault-windows.js";
-import { drawOneNode } from "../schedule/placement.js";
+import { drawNodes } from "../schedule/draw-targets.js";
 import { NAME, NODES, parseNodes } from "../schedule/target-fields.js";
 
 const fields = { name: NAME, who: NODES };
@@ -21,13 +19,7 @@ export const CUSTOM: FaultDefinition<typeof fields> = {
     const [name, ...nodes] = subject.trim().split(/\s+/);
     return { name, ...parseNodes(nodes.join(" ") || "one", options) };
   },
-  place: ({ kind, options }) =>
-    (options.custom ?? []).flatMap((name, n) =>
-      planWindows(kind, { ...options, seed: options.seed + n }).map((window, i) => {
-        const pick = createDraw(options.seed, i, name);
-        return { ...window, pick, fields: { name, who: drawOneNode(options, pick) } };
-      }),
-    ),
+  draw: (context) => ({ name: context.name, who: drawNodes(context, "one") }),
   async inject(context, { name, who }, begin) {
     const inject = context.system.custom?.[name];
     if (inject === undefined) return unsupported(`the test defines no fault ${name}`);

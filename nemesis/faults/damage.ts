@@ -1,7 +1,12 @@
 /** Kills nodes, damages or deletes their files, and restarts them with what is left. The evidence is what was changed. */
 
 import * as z from "zod";
-import { explainUnsupportedValue, type FaultDefinition, needNodeMethods } from "../fault-definition.js";
+import {
+  type DrawContext,
+  explainUnsupportedValue,
+  type FaultDefinition,
+  needNodeMethods,
+} from "../fault-definition.js";
 import {
   type Begin,
   describeTargets,
@@ -10,12 +15,10 @@ import {
   unsupported,
   waitForAll,
 } from "../inject/injection-context.js";
-import { createDraw, type LabelledDraw, pickOne, shuffle } from "../schedule/draw.js";
+import { createDraw, pickOne, shuffle } from "../schedule/draw.js";
 import { type Draws, numberParam, type Values, wordParam } from "../schedule/fault-params.js";
 import { parseNumber } from "../schedule/statement-values.js";
 import { minorityOf } from "../schedule/grudge.js";
-import { placeInFreeTime } from "../schedule/placement.js";
-import type { ScheduleOptions } from "../schedule/schedule-options.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { DamageResult, InjectionResult, NodeName, NodeSelector, Target } from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
@@ -62,14 +65,11 @@ export const DAMAGE: FaultDefinition<typeof damageFields> = {
     truncate: (bytes) => ({ damage: { kind: "truncate", bytes: parseNumber(bytes) } }),
   },
   params: [KINDS, BITS, BYTES],
-  drawFields: (draws) => ({ damage: drawDamage(draws) }),
-  halts: "down",
-  place: (context) =>
-    placeInFreeTime(context, (options, pick) =>
-      String(options.params?.["damage.kinds"]) === "lose-unsynced"
-        ? { who: drawKilledNodes(options, pick) }
-        : drawNodeToDamage(options, pick),
-    ),
+  stopsNodes: true,
+  draw: (context) => {
+    const damage = drawDamage(context);
+    return { who: damage.kind === "lose-unsynced" ? drawKilledNodes(context) : drawNodeToDamage(context), damage };
+  },
   inject: (context, { who, damage }, begin) =>
     changeFiles(context, { who, method: "damage", record: { damage }, begin }, async (target) => {
       const damaged = await target.damage?.(damage);
@@ -100,8 +100,8 @@ export const WIPE: FaultDefinition<typeof wipeFields> = {
   fields: wipeFields,
   findMissingCapability: needNodeMethods({ wipe: "wipe the disk of", kill: "kill", start: "start" }),
   parseSubject: parseNodes,
-  halts: "down",
-  place: (context) => placeInFreeTime(context, drawNodeToDamage),
+  stopsNodes: true,
+  draw: (context) => ({ who: drawNodeToDamage(context) }),
   inject: (context, { who }, begin) =>
     changeFiles(context, { who, method: "wipe", record: {}, begin }, async (target) => {
       const bytes = (await target.wipe?.()) ?? 0;
@@ -111,12 +111,9 @@ export const WIPE: FaultDefinition<typeof wipeFields> = {
 };
 
 /** Lost data does not come back, so all damage of a run stays within one minority. Only the power may fail anywhere. */
-function drawNodeToDamage(
-  { nodes, seed, runSeed = seed }: ScheduleOptions,
-  pick: LabelledDraw,
-): { readonly who: readonly NodeName[] } {
-  const order = shuffle(nodes, createDraw(runSeed, 0, "damage"), "who");
-  return { who: [pickOne(order.slice(0, Math.max(1, minorityOf(nodes.length))), pick("who"))] };
+function drawNodeToDamage({ nodes, seed, pick }: DrawContext): readonly NodeName[] {
+  const order = shuffle(nodes, createDraw(seed, 0, "damage"), "who");
+  return [pickOne(order.slice(0, Math.max(1, minorityOf(nodes.length))), pick("who"))];
 }
 
 /** Holds only if changing the files fails, for example because a disk cannot be mounted again. */

@@ -6,13 +6,12 @@ import {
   type FaultDefinition,
   formatShare,
   needNodeMethods,
-  type Placement,
-  type PlacementContext,
+  type DrawContext,
 } from "../fault-definition.js";
 import { describeTargets, explainMissing, type InjectionContext } from "../inject/injection-context.js";
 import { type Draws, numberParam, oneOf, shareParam, type Values, wordParam } from "../schedule/fault-params.js";
 import { parseNumber, parseTime } from "../schedule/statement-values.js";
-import { moveBeforeKills, placeOnRunningNodes } from "../schedule/placement.js";
+import { drawNodes } from "../schedule/draw-targets.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, Target } from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
@@ -47,7 +46,7 @@ type DiskFault = Values<typeof fields>;
 /** How a node's disk misbehaves until the fault ends. */
 export type DiskFailure = DiskFault["failure"];
 
-/** Share of the drawn slow disks whose node is killed meanwhile, if the schedule has kills. */
+/** The share of the slow disks that are those of the nodes that another fault kills, if there is one. */
 const BEFORE_KILL_SHARE = 0.9;
 
 export const DISK: FaultDefinition<typeof fields> = {
@@ -66,11 +65,7 @@ export const DISK: FaultDefinition<typeof fields> = {
     slow: (on, delay) => ({ failure: { kind: "slow", on, delayMs: parseTime(delay) } }),
   },
   params: [FAILURES, CALLS, RATE, DELAY],
-  drawFields: (draws) => ({ failure: drawFailure(draws) }),
-  // A disk error may stop its node, and a stopped node has no clock and needs no CPU.
-  halts: "at-risk",
-  isHalting: ({ failure }) => failure.kind !== "slow",
-  place: placeDiskFaults,
+  draw: drawDiskFault,
   inject: breakDisks,
   describe: ({ failure }, nodes) => {
     if (failure.kind === "full" || failure.kind === "read-only") return `disk of ${nodes} ${failure.kind}`;
@@ -88,14 +83,11 @@ function drawFailure(draws: Draws): DiskFailure {
 }
 
 /** A slow disk widens the time in which a kill loses a write that was acknowledged too early. */
-function placeDiskFaults(context: PlacementContext): readonly Placement[] {
-  const { kinds, params } = context.options;
-  // What is written survives a kill without a sync. Only a power failure needs slow syncs.
-  const calls = kinds.includes("damage") ? {} : { [CALLS.name]: ["write"] };
-  return moveBeforeKills(context, placeOnRunningNodes(context), ({ pick }) => {
-    const failure = drawFailure({ pick, params: { ...calls, ...params } });
-    return failure.kind === "slow" && pick("kill") < BEFORE_KILL_SHARE ? { failure } : null;
-  });
+function drawDiskFault(context: DrawContext): DiskFault {
+  const { stopped, pick } = context;
+  const failure = drawFailure(context);
+  const precedesKill = failure.kind === "slow" && stopped.length > 0 && pick("kill") < BEFORE_KILL_SHARE;
+  return { who: precedesKill ? stopped : drawNodes(context, "minority"), failure };
 }
 
 const NOTICED_WITHIN_MS = 2000;

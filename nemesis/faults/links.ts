@@ -8,7 +8,7 @@ import { unsupported } from "../inject/injection-context.js";
 import { interpolate } from "../schedule/draw.js";
 import { MILLISECONDS, numberParam, shareParam, type Values, wordParam } from "../schedule/fault-params.js";
 import { parseNumber, parseTime } from "../schedule/statement-values.js";
-import { placeOnLinks } from "../schedule/placement.js";
+import { drawLinks } from "../schedule/draw-targets.js";
 import { LINKS, parseLinks } from "../schedule/target-fields.js";
 import { CLIENTS, DISTRIBUTIONS, type LinkName, type Network } from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
@@ -16,7 +16,7 @@ import { formatNumber } from "../../checker/base/text.js";
 interface LinkFault<F extends z.ZodRawShape>
   extends Pick<
     FaultDefinition<F>,
-    "fields" | "words" | "params" | "drawFields" | "findUnsupportedOption" | "limitParams" | "describe"
+    "fields" | "words" | "params" | "draw" | "findUnsupportedOption" | "limitParams" | "describe"
   > {
   /** The method of the network that `apply` calls. */
   readonly method: keyof Network;
@@ -37,15 +37,14 @@ const defineLinkFault = <F extends z.ZodRawShape>({
     return network[method] === undefined ? "the network does not support this fault" : null;
   },
   parseSubject: parseLinks,
-  findPlacementProblems: ({ nodes }) => (nodes.length < 2 ? ["nodes: faults on links need at least 2"] : []),
-  place: placeOnLinks,
   // What it receives, and in half of the faults also what it sends.
-  aimAtClient: (client, nodes, pick) => ({
-    links: nodes.flatMap((node) => [
+  aimAtClient: (client, nodes, pick) => {
+    const links = nodes.flatMap((node) => [
       { from: node, to: client },
       ...(pick("client/direction") < 0.5 ? [{ from: client, to: node }] : []),
-    ]),
-  }),
+    ]);
+    return { links } as object; // every fault of links has this field
+  },
   inject: async (context, fault: Values<F> & { readonly links: readonly LinkName[] }) => {
     const { network } = context.system;
     if (network?.[method] === undefined) return unsupported("the network does not support this fault");
@@ -86,11 +85,11 @@ export const DELAY = defineLinkFault({
     distribution: (distribution) => ({ distribution }),
   },
   params: [LATENCY, DISTRIBUTION],
-  drawFields: (draws) => {
+  draw: (draws) => {
     const latencyMs = LATENCY.draw(draws, "latency");
     const jitterMs = Math.floor(latencyMs * interpolate(0, 0.5, draws.pick("jitter")));
     const distribution = DISTRIBUTION.draw(draws, "distribution");
-    return { latencyMs, jitterMs, ...(distribution !== "uniform" && { distribution }) };
+    return { links: drawLinks(draws), latencyMs, jitterMs, ...(distribution !== "uniform" && { distribution }) };
   },
   method: "delay",
   findUnsupportedOption: (limits, fault) =>
@@ -113,7 +112,7 @@ export const BANDWIDTH = defineLinkFault({
   fields: { links: LINKS, bytesPerSecond: BYTES.schema },
   words: { bytes: (text) => ({ bytesPerSecond: parseNumber(text) }) },
   params: [BYTES],
-  drawFields: (draws) => ({ bytesPerSecond: BYTES.draw(draws, "bytes") }),
+  draw: (draws) => ({ links: drawLinks(draws), bytesPerSecond: BYTES.draw(draws, "bytes") }),
   method: "bandwidth",
   findUnsupportedOption: explainUnshapedClients,
   apply: (network, { from, to }, limit) => network.bandwidth?.(from, to, limit && limit.bytesPerSecond),
@@ -140,7 +139,8 @@ export const PACKET = defineLinkFault({
   },
   words: Object.fromEntries(EFFECT_NAMES.map((name) => [name, (text) => ({ effects: { [name]: parseNumber(text) } })])),
   params: [LOSS, DUPLICATE, REORDER],
-  drawFields: (draws) => ({
+  draw: (draws) => ({
+    links: drawLinks(draws),
     effects: {
       loss: LOSS.draw(draws, "loss"),
       duplicate: DUPLICATE.draw(draws, "duplicate"),

@@ -3,7 +3,7 @@
 import type { FaultDefinition } from "../fault-definition.js";
 import { describeTargets, type InjectionContext } from "../inject/injection-context.js";
 import type { Values } from "../schedule/fault-params.js";
-import { placeOnRunningNodes } from "../schedule/placement.js";
+import { drawNodes } from "../schedule/draw-targets.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, System } from "../system.js";
 import { errorMessage, formatCount } from "../../checker/base/text.js";
@@ -17,7 +17,7 @@ export const MAINTENANCE: FaultDefinition<typeof fields> = {
   fields,
   findMissingCapability,
   parseSubject: parseNodes,
-  place: placeOnRunningNodes,
+  draw: (context) => ({ who: drawNodes(context, "minority") }),
   inject: repeatMaintenance,
   describe: (_, nodes) => `maintenance of ${nodes}`,
 };

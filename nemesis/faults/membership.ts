@@ -2,7 +2,7 @@
 
 import type { FaultDefinition } from "../fault-definition.js";
 import { type InjectionContext, nameChange, unsupported } from "../inject/injection-context.js";
-import { drawOneNode, placeInFreeTime } from "../schedule/placement.js";
+import { drawNodes } from "../schedule/draw-targets.js";
 import { listOf, NAME, NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, NodeName, NodeSelector, System } from "../system.js";
 
@@ -15,8 +15,8 @@ export const REMOVE: FaultDefinition<typeof removeFields> = {
   fields: removeFields,
   findMissingCapability,
   parseSubject: parseNodes,
-  halts: "down",
-  place: (context) => placeInFreeTime(context, (options, pick) => ({ who: drawOneNode(options, pick) })),
+  stopsNodes: true,
+  draw: (context) => ({ who: drawNodes(context, "one") }),
   inject: (context, { who }) => changeMembers(context, who, "remove"),
   describe: (_, nodes) => `${nodes} removed from the cluster`,
 };

@@ -4,12 +4,11 @@
  */
 
 import * as z from "zod";
-import type { FaultDefinition, HaltedPeriod, PlacementContext, StatementOptions } from "../fault-definition.js";
+import type { DrawContext, FaultDefinition, StatementOptions } from "../fault-definition.js";
 import { describeLimits } from "../fault-support.js";
 import { breakLinks } from "../inject/break-links.js";
 import { type InjectionContext, unsupported } from "../inject/injection-context.js";
 import { createDraw, interpolateInteger, type LabelledDraw, pickOne, shuffle } from "../schedule/draw.js";
-import { type FaultWindow, findLongest, subtractWindows } from "../schedule/fault-windows.js";
 import { oneOf, type Values, wordParam } from "../schedule/fault-params.js";
 import { StatementError } from "../schedule/statement-values.js";
 import {
@@ -23,8 +22,6 @@ import {
   PARTITION_SHAPES,
   renameNodes,
 } from "../schedule/grudge.js";
-import { planPartitionWindows } from "../schedule/partition-windows.js";
-import { findShapeProblems, listUsableShapes, type ScheduleOptions } from "../schedule/schedule-options.js";
 import { areClients, ENDPOINT, listOf, parseLinks, parseNames } from "../schedule/target-fields.js";
 import {
   CLIENTS,
@@ -78,9 +75,7 @@ export const PARTITION: FaultDefinition<typeof fields> = {
   },
   words: { mode: (mode) => ({ mode }), flap: parseFlap },
   params: [MODES, ...FLAP_PARAMS],
-  drawFields: (draws) => ({ ...(MODES.draw(draws, "mode") === "reset" && { mode: "reset" }), ...drawFlap(draws) }),
-  findPlacementProblems: findShapeProblems,
-  place: placePartitions,
+  draw: drawPartition,
   aimAtClient: (client, nodes, pick) => ({ shape: "by-hand", grudge: drawClientGrudge(client, nodes, pick) }),
   inject: cutLinks,
   describe: ({ shape, grudge, mode = "drop" }) => {
@@ -143,47 +138,12 @@ function createGrudge(links: readonly LinkName[]): Grudge {
 }
 
 /** Uses the shapes in turn, in a random order, so that a run covers as many of them as it has partitions. */
-function placePartitions({ kind, options, halted }: PlacementContext) {
-  const windows = planPartitionWindows(options, halted);
-  const shapes = shuffle(listUsableShapes(options), createDraw(options.seed, 0, kind), "shapes");
-  return windows.map((window, index) => {
-    const shape = shapes[index % shapes.length] ?? pickOne(shapes, 0);
-    const pick = createDraw(options.seed, index, "grudge");
-    const drawn = drawGrudge(shape, options.nodes, pick, options.datacenters);
-    const isFixed = drawn === "isolate-leader" || shape === "datacenter";
-    const grudge = isFixed ? drawn : avoidHaltedNodes(options, drawn, window, halted);
-    return { ...window, pick, fields: { shape, grudge } };
-  });
-}
-
-/**
- * Rotates the nodes of a partition if it would only cut links without traffic, because every sender is down or paused
- * for most of its duration.
- */
-function avoidHaltedNodes(
-  { hub, nodes }: ScheduleOptions,
-  drawn: Grudge,
-  window: FaultWindow,
-  halted: readonly HaltedPeriod[],
-): Grudge {
-  const sends = (node: NodeName): boolean => {
-    const silent = halted.filter(
-      ({ who, halt }) => halt !== "at-risk" && (who === "leader" ? node === hub : who.includes(node)),
-    );
-    return (findLongest(subtractWindows(window, silent))?.forMs ?? 0) >= 0.3 * window.forMs;
-  };
-  const cutsTraffic = (grudge: Grudge): boolean =>
-    Object.entries(grudge).some(([to, senders]) =>
-      senders.some((from) => sends(from) && (hub === undefined || from === hub || (to === hub && sends(to)))),
-    );
-  const grudge = includeHub(drawn, hub);
-  const others = nodes.filter((node) => node !== hub);
-  for (let shift = 0; shift < others.length; shift++) {
-    const places = new Map(others.map((node, i) => [node, others[(i + shift) % others.length] ?? node]));
-    const shifted = renameNodes(grudge, (node) => places.get(node) ?? node);
-    if (cutsTraffic(shifted)) return shifted;
-  }
-  return grudge;
+function drawPartition(context: DrawContext): Values<typeof fields> {
+  const { shapes, seed, turn, nodes, pick, datacenters, hub } = context;
+  const shape = shuffle(shapes, createDraw(seed, 0, "partition"), "shapes")[turn % shapes.length]!;
+  const drawn = drawGrudge(shape, nodes, pick, datacenters);
+  const grudge = drawn === "isolate-leader" || shape === "datacenter" ? drawn : includeHub(drawn, hub);
+  return { shape, grudge, ...(MODES.draw(context, "mode") === "reset" && { mode: "reset" }), ...drawFlap(context) };
 }
 
 /** Swaps nodes so that the partition affects the hub. */

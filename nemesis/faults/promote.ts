@@ -2,8 +2,7 @@
 
 import type { FaultDefinition } from "../fault-definition.js";
 import { type InjectionContext, unsupported } from "../inject/injection-context.js";
-import { createDraw, shuffle } from "../schedule/draw.js";
-import { planWindows } from "../schedule/fault-windows.js";
+import { shuffle } from "../schedule/draw.js";
 import type { Values } from "../schedule/fault-params.js";
 import { NODE_LIST, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, NodeName, System } from "../system.js";
@@ -25,11 +24,7 @@ export const PROMOTE: FaultDefinition<typeof fields> = {
   parseSubject: parseNodes,
   isPermanent: true,
   // The leader at that time is unknown, so all nodes are listed.
-  place: ({ kind, options }) =>
-    planWindows(kind, options).map((window, i) => {
-      const pick = createDraw(options.seed, i, kind);
-      return { ...window, pick, fields: { who: shuffle(options.nodes, pick, "who") } };
-    }),
+  draw: ({ nodes, pick }) => ({ who: shuffle(nodes, pick, "who") }),
   inject: promoteNode,
   describe: (_, nodes) => `${nodes} promoted to leader`,
 };

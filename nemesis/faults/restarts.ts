@@ -7,7 +7,7 @@ import { type ObservedState, waitForState } from "../inject/node-fault.js";
 import { shuffle } from "../schedule/draw.js";
 import { MILLISECONDS, numberParam, type Values } from "../schedule/fault-params.js";
 import { parseTime } from "../schedule/statement-values.js";
-import { drawOneNode, placeInFreeTime } from "../schedule/placement.js";
+import { drawNodes } from "../schedule/draw-targets.js";
 import { NODE_LIST, NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, Target } from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
@@ -29,9 +29,12 @@ export const CRASH_LOOP: FaultDefinition<typeof crashFields> = {
   parseSubject: parseNodes,
   words: { up: (text) => ({ upMs: parseTime(text) }), down: parseDowntime },
   params: [UP, DOWN],
-  drawFields: (draws) => ({ upMs: UP.draw(draws, "up"), downMs: DOWN.draw(draws, "down") }),
-  halts: "down",
-  place: (context) => placeInFreeTime(context, (options, pick) => ({ who: drawOneNode(options, pick) })),
+  stopsNodes: true,
+  draw: (context) => ({
+    who: drawNodes(context, "one"),
+    upMs: UP.draw(context, "up"),
+    downMs: DOWN.draw(context, "down"),
+  }),
   inject: injectCrashLoop,
   describe: ({ upMs, downMs }, nodes) =>
     `SIGKILL ${nodes} repeatedly: ${formatNumber(upMs)} ms up, ${formatNumber(downMs)} ms down`,
@@ -102,14 +105,13 @@ export const ROLLING: FaultDefinition<typeof rollingFields> = {
   findUnsupportedOption: (limits, { signal = "SIGTERM" }) => findSignalProblem(limits, { signal }),
   parseSubject: parseNodes,
   words: { down: parseDowntime, gap: (text) => ({ gapMs: parseTime(text) }), signal: parseSignal },
-  halts: "down",
-  place: (context) =>
-    placeInFreeTime(context, ({ nodes }, pick, { forMs }) => {
-      // As many nodes as there is time for.
-      const count = Math.max(1, Math.min(nodes.length, Math.floor(forMs / TURN_MS)));
-      const who = shuffle(nodes, pick, "who").slice(0, count);
-      return { who, downMs: Math.ceil((0.3 * forMs) / count), gapMs: Math.ceil((0.1 * forMs) / count) };
-    }),
+  stopsNodes: true,
+  draw: ({ nodes, pick, forMs }) => {
+    // As many nodes as there is time for.
+    const count = Math.max(1, Math.min(nodes.length, Math.floor(forMs / TURN_MS)));
+    const who = shuffle(nodes, pick, "who").slice(0, count);
+    return { who, downMs: Math.ceil((0.3 * forMs) / count), gapMs: Math.ceil((0.1 * forMs) / count) };
+  },
   inject: injectRollingRestart,
   describe: ({ downMs, gapMs, signal = "SIGTERM" }, nodes) =>
     `${signal} ${nodes} one by one: ${formatNumber(downMs)} ms down, ${formatNumber(gapMs)} ms in between`,

@@ -4,7 +4,7 @@ import { type FaultDefinition, formatShare, needNodeMethods } from "../fault-def
 import { describeTargets, explainMissing, type InjectionContext } from "../inject/injection-context.js";
 import { numberParam, type Values } from "../schedule/fault-params.js";
 import { parseNumber } from "../schedule/statement-values.js";
-import { placeOnRunningNodes } from "../schedule/placement.js";
+import { drawNodes } from "../schedule/draw-targets.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult } from "../system.js";
 
@@ -18,8 +18,7 @@ export const STARVE: FaultDefinition<typeof fields> = {
   parseSubject: parseNodes,
   words: { share: (text) => ({ cpuShare: parseNumber(text) }) },
   params: [SHARE],
-  drawFields: (draws) => ({ cpuShare: SHARE.draw(draws, "share") }),
-  place: placeOnRunningNodes,
+  draw: (context) => ({ who: drawNodes(context, "minority"), cpuShare: SHARE.draw(context, "share") }),
   inject: limitCpu,
   describe: ({ cpuShare }, nodes) => `${nodes} limited to ${formatShare(cpuShare)} of a CPU`,
 };

@@ -143,7 +143,7 @@ function tryTo(write: () => unknown): void {
 let ownGroup: Promise<number | null> | null = null;
 
 /** The harness's own process group. Read once, because it never changes. */
-export function readOwnGroup(): Promise<number | null> {
+function readOwnGroup(): Promise<number | null> {
   ownGroup ??= listProcesses().then((all) => all.find(({ pid }) => pid === process.pid)?.pgid ?? null);
   return ownGroup;
 }

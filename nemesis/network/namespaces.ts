@@ -15,7 +15,6 @@ import { once } from "node:events";
 import { networkInterfaces } from "node:os";
 import { text as readAll } from "node:stream/consumers";
 import { errorMessage } from "../../checker/base/text.js";
-import type { Fault } from "../fault.js";
 import { findExecutable, runSystemTool } from "../host/run-program.js";
 import { CLIENTS, type Network, type NodeName } from "../system.js";
 import { AddressTranslation } from "./address-translation.js";
@@ -28,8 +27,8 @@ import { NETEM_DISTRIBUTIONS } from "./traffic-control.js";
 
 export interface NamespacesOptions {
   readonly nodes: readonly NodeName[];
-  /** The faults that will be injected. They decide whether links are used. Default: only faults of the kernel. */
-  readonly faults?: readonly Fault[];
+  /** The distributions of the delays that will be injected. Those that the kernel lacks need links. Default: none. */
+  readonly distributions?: readonly string[];
   /**
    * For programs that expect to share 127.0.0.1 with the other nodes: the port of each node. See
    * `AddressTranslation`. Default: programs use the addresses of the nodes.
@@ -100,7 +99,7 @@ export async function openNamespaces(options: NamespacesOptions): Promise<Namesp
 }
 
 async function connectNodes(
-  { nodes, faults = [], loopbackPorts, isPrivate = false }: NamespacesOptions,
+  { nodes, distributions = [], loopbackPorts, isPrivate = false }: NamespacesOptions,
   subnet: string,
   onClose: (closer: () => unknown) => void,
 ): Promise<Omit<Namespaces, "close">> {
@@ -124,7 +123,7 @@ async function connectNodes(
     host: layout.hostOf(name),
     alias: layout.aliasOf(name),
   }));
-  const links = faults.some((fault) => needsLinks(fault, noNetem === null))
+  const links = distributions.some((one) => noNetem !== null || !NETEM_DISTRIBUTIONS.some((known) => known === one))
     ? await openLinks({ nodes, intercepted })
     : null;
   onClose(() => links?.close());
@@ -305,9 +304,6 @@ function findFreeSubnet(first: number): string {
   }
   throw new Error("no free subnet for network namespaces in 198.18.0.0/15");
 }
-
-const needsLinks = (fault: Fault, hasNetem: boolean): boolean =>
-  fault.f === "delay" && !(hasNetem && NETEM_DISTRIBUTIONS.includes(fault.distribution ?? "uniform"));
 
 /** The kernel cuts and loses packets of all protocols. The links delay and limit TCP connections. */
 const combineNetworks = (kernel: KernelNetwork, links: Links): Network => ({

@@ -10,11 +10,10 @@
  */
 
 import { isMap, isNode, isScalar, isSeq, LineCounter, type Node } from "yaml";
-import { definitionOf, type FaultKind, FAULT_KINDS, type TimedFault } from "../fault.js";
+import { definitionOf, type FaultKind, FAULT_KINDS, type TimedFault, TRIGGERS } from "../fault.js";
 import { isClient, type NodeName } from "../system.js";
 import { parseMs } from "./statement-values.js";
 import { parseYaml } from "./parse-yaml.js";
-import { TRIGGERS } from "./schedule-options.js";
 import { parseFault } from "./script-parser.js";
 import {
   assignIds,

@@ -2,14 +2,16 @@
 
 import * as z from "zod";
 import { isObject } from "../../checker/base/json.js";
-import { definitionOf, type Fault, FAULT_KINDS, type TimedFault } from "../fault.js";
+import { definitionOf, type Fault, FAULT_KINDS, type TimedFault, TRIGGERS } from "../fault.js";
 import { MILLISECONDS, oneOf } from "./fault-params.js";
-import { TRIGGERS } from "./schedule-options.js";
-import type { Schedule } from "./schedule.js";
 import { areClients } from "./target-fields.js";
 
+export type Schedule =
+  | { readonly ok: true; readonly faults: readonly TimedFault[] }
+  | { readonly ok: false; readonly problems: readonly string[] };
+
 /**
- * Accepts a list of faults, or an object with a list `faults` (as in `faults.json`). Missing ids become f1, f2, ... in
+ * Accepts a list of faults, or an object with a list `faults`. Missing ids become f1, f2, ... in
  * order of time. Returns the faults in that order. If `nodes` is given, only these names are valid.
  */
 export function validateSchedule(json: unknown, nodes?: readonly string[]): Schedule {

@@ -5,6 +5,7 @@ import { basename, dirname, relative, resolve } from "node:path";
 import { Command } from "commander";
 import { errorMessage, formatCount, invalidValue } from "../../checker/base/text.js";
 import { SUITE_FILES } from "../config/read-file.js";
+import { createPlan } from "../config/plans/choose-plan.js";
 import { requirePlan } from "../config/plan.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { loadSuite, formatSuiteCommand, type SuiteTest, type Suite } from "../config/suite.js";
@@ -153,12 +154,8 @@ function selectTests(tests: readonly Indexed[], only: string | undefined): reado
   const named = exact.length > 0 ? exact : tests.filter(({ test }) => only === undefined || test.name.includes(only));
   if (named.length > 0 || only === undefined) return named;
   return tests.flatMap(({ index, test }) => {
-    const names = listTrials(test).filter((name) =>
-      listTrials(test).includes(only) ? name === only : name.includes(only),
-    );
-    // A trial of the user's own is written with its faults.
-    const written = test.planned.test.nemesis.trials ?? [];
-    const trials = names.map((name) => written.find((text) => text.startsWith(`${name}:`)) ?? name);
+    const names = listTrials(test);
+    const trials = names.includes(only) ? [only] : names.filter((name) => name.includes(only));
     if (trials.length === 0) return [];
     const { loaded, test: spec } = test.planned;
     const planned = requirePlan({ ...loaded, options: { ...loaded.options, trials } }, spec.seed);
@@ -167,8 +164,10 @@ function selectTests(tests: readonly Indexed[], only: string | undefined): reado
 }
 
 /** Of a test that has `trials`. */
-const listTrials = ({ planned: { test, schedule } }: SuiteTest): readonly string[] =>
-  test.nemesis.trials === undefined ? [] : [...new Set(schedule.trials?.map(({ name }) => name))].sort();
+const listTrials = ({ planned }: SuiteTest): readonly string[] =>
+  planned.test.nemesis.trials === undefined
+    ? []
+    : [...new Set(createPlan(planned).known.map(({ name }) => name))].sort();
 
 /** If --only selects one test, --seed is its seed, so that the printed command repeats a run. */
 function withFlags(tests: readonly Indexed[], { seed, retries, only }: Flags): readonly Indexed[] {

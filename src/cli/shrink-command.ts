@@ -9,7 +9,7 @@ import { type PlannedTest, withOptions } from "../config/plan.js";
 import { readRecordedTest, loadRecordedTest } from "../config/recorded.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { formatLikeCommand } from "../config/run-test.js";
-import { countKeys } from "../batch/shrink/candidate.js";
+import { countKeys, listPlannedFaults } from "../batch/shrink/candidate.js";
 import {
   refutedClaims,
   type InvalidRun,
@@ -131,15 +131,17 @@ const printProgress =
     process.stderr.write(`  ${String(count).padStart(3)}  ${describeSize(plannedTest)}: ${result}\n`);
   };
 
-const describeSize = ({ test, schedule }: PlannedTest): string =>
-  [
+function describeSize(planned: PlannedTest): string {
+  const { test } = planned;
+  return [
     formatCount(test.nodes.length, "node"),
-    formatCount(schedule.faults.length, "fault"),
+    formatCount(listPlannedFaults(planned).length, "fault"),
     formatDuration(test.timeLimitMs),
     formatCount(test.concurrency, "client"),
     ...(test.rate === null ? [] : [`${formatNumber(test.rate)}/s`]),
     ...(countKeys(test) === null ? [] : [formatCount(countKeys(test)!, "key")]),
   ].join(", ");
+}
 
 function printResult(invalidRun: InvalidRun, result: ShrinkResult | null, flags: Flags, shutdown: Shutdown): number {
   if (result === null) {
@@ -148,7 +150,7 @@ function printResult(invalidRun: InvalidRun, result: ShrinkResult | null, flags:
     return EXIT.unknown;
   }
   const { plannedTest, seed, tried, isSmallest, isSimulated, runs, failures, tries, dir } = result;
-  const { faults } = plannedTest.schedule;
+  const faults = listPlannedFaults(plannedTest);
   const exitCode = dir === null || shutdown.signal.aborted ? EXIT.unknown : EXIT.valid;
   if (flags.json === true) {
     const { nodes, concurrency, timeLimitMs, rate } = plannedTest.test;

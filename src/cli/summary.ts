@@ -1,7 +1,7 @@
 /** Summarizes a verdict for the terminal: the table of its trials, and each defect or what the pass rests on. */
 
 import { describeVerdict, isEvidence, nameProperty, type RunVerdict } from "../../checker/judge.js";
-import type { Coverage } from "../../checker/run/completion.js";
+import type { CompletionDetails, Coverage } from "../../checker/run/completion.js";
 import { describeLostWrites } from "../../checker/run/lost-writes.js";
 import { OPERATION_KINDS, type PerformanceDetails } from "../../checker/run/performance-details.js";
 import { describeAvailability, describeFigures } from "../../checker/run/performance-text.js";
@@ -99,11 +99,11 @@ function describeOutcome({ status, verdicts, claims }: RunVerdict): { readonly t
   if (status === "unknown" && missing.length > 0) {
     const thrown = worst.filter(({ because }) => because.startsWith("the checker failed"));
     const reasons = [
-      ...missing.map(({ because }) => capitalize(because.replace(/^Inconclusive: /, ""))),
+      ...missing.map(({ because }) => capitalize(because)),
       ...thrown.map(({ checker, because }) => `${checker}: ${because}`),
     ];
     // After an interruption, the faults that did not begin are no news.
-    const isInterrupted = reasons[0]?.includes("was interrupted") === true;
+    const isInterrupted = (findDetails(verdicts, "completed") as CompletionDetails | null)?.interrupted === true;
     return { title: "inconclusive", cause: reasons.slice(0, isInterrupted ? 1 : undefined).join(" ") };
   }
   return { title: worst.map(describeVerdict).join(", "), cause: capitalize(worst[0]?.because ?? "") };

@@ -5,7 +5,7 @@
 
 import { type Command, Option } from "commander";
 import { formatTable, toKebabCase, invalidValue } from "../../checker/base/text.js";
-import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
+import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { FAULT_SETTINGS, findKinds } from "../config/faults.js";
 import {
   NEMESIS_OPTIONS,

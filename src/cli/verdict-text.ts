@@ -56,8 +56,7 @@ export function formatVerdict(verdict: RunVerdict, style: Style): string {
 }
 
 function row(verdict: Verdict<unknown>, style: Style): string {
-  const { status, checker, suspicion } = verdict;
-  const because = suspicion === undefined ? verdict.because : `${verdict.because}; ${suspicion.because}`;
+  const { status, checker, because } = verdict;
   const head = `  ${paint(style, status, status.padEnd(8))} ${checker.padEnd(CHECKER_COLUMNS)}`;
   const indent = 2 + 8 + 1 + CHECKER_COLUMNS;
   // Keys and values come from the database, and may contain control characters.

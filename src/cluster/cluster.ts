@@ -10,15 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import type { SharedBoundary } from "../../nemesis/host/shared-boundary.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
-import {
-  CLIENTS,
-  type Fault,
-  type UndoJournal,
-  type Links,
-  REAL_TIME,
-  type System,
-  type Target,
-} from "../../nemesis/index.js";
+import { CLIENTS, type UndoJournal, type Links, REAL_TIME, type System, type Target } from "../../nemesis/index.js";
 import { createBypassWatcher } from "../../nemesis/network/bypass.js";
 import { poll } from "../../nemesis/timeout.js";
 import type { StartContext } from "../core/database.js";
@@ -26,7 +18,7 @@ import { type DatacenterConfig, distanceBetween } from "../core/datacenters.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
 import type { NetworkKind } from "../core/network.js";
 import type { TestCluster } from "../core/test-cluster.js";
-import { listTargetedClients } from "../core/test-spec.js";
+import { type FaultNeeds, NO_NEEDS } from "../core/trial.js";
 import { ALLOW_MORE_TIME } from "./explain-not-ready.js";
 import type { NodeSpec } from "./launch.js";
 import { type Host, openLocalHost } from "./local-host.js";
@@ -38,8 +30,12 @@ import type { RemoteHost } from "./remote-host.js";
 
 const REMOVED = "it was removed from the cluster";
 
-/** What data centres need of the network. */
-const DISTANCE: Fault = { f: "delay", links: [], latencyMs: 0 };
+/** The distance between data centres is a delay of their links. */
+const addDistance = ({ kinds, distributions, clients }: FaultNeeds): FaultNeeds => ({
+  kinds: [...kinds, "delay"],
+  distributions: [...distributions, "uniform"],
+  clients,
+});
 
 /** How long a node waits for those in its `soonAfter`, and until it can join those in its `after`. */
 const HEAD_START_MS = 5_000;
@@ -56,8 +52,8 @@ export interface ClusterOptions {
   readonly network?: NetworkKind;
   /** For `network: "hosts"`: the host of each node. They are closed with the cluster. */
   readonly hosts?: readonly RemoteHost[];
-  /** The faults in the schedule. Only what they need is set up. Default: none. */
-  readonly faults?: readonly Fault[];
+  /** Only what the faults of the plan need is set up. Default: nothing. */
+  readonly needs?: FaultNeeds;
   /** The single clients that get links of their own. Default: none. */
   readonly clients?: readonly string[];
   /** Default: all nodes are in one data centre. */
@@ -111,7 +107,7 @@ export class Cluster implements TestCluster {
       recordMessages,
       loopbackPorts: program.expectsLoopback === true ? ports : undefined,
       hosts: options.hosts ?? [],
-      faults: [...(options.faults ?? []), ...(datacenters === undefined ? [] : [DISTANCE])],
+      needs: datacenters === undefined ? (options.needs ?? NO_NEEDS) : addDistance(options.needs ?? NO_NEEDS),
     }).catch(async (error: unknown) => {
       await Promise.all(hosts.map((host) => host.close()));
       throw error;
@@ -429,15 +425,15 @@ export const describePlacement = ({
   test,
   dir,
   journal,
-  faults,
+  needs,
   hosts,
   recordMessages,
 }: StartContext): ClusterOptions => ({
   nodes: test.nodes,
   network: test.network,
   datacenters: test.datacenters,
-  faults,
-  clients: listTargetedClients(test, faults),
+  needs,
+  clients: needs.clients,
   dir,
   journal,
   // `connectHosts` opened them.

@@ -4,13 +4,14 @@ import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import { errorMessage } from "../../checker/base/text.js";
 import { USER_ID } from "../../nemesis/host/privileges.js";
-import { CLIENTS, type Links, type Network, openLinks, openNamespaces, type Fault } from "../../nemesis/index.js";
+import { CLIENTS, type Links, type Network, openLinks, openNamespaces } from "../../nemesis/index.js";
 import { formatAdmissionRules } from "../../nemesis/network/firewall.js";
 import { KernelNetwork } from "../../nemesis/network/kernel-network.js";
 import type { Framing } from "../../nemesis/network/message-faults.js";
 import type { LinkMessage } from "../../nemesis/network/message-log.js";
 import { isClient } from "../../nemesis/system.js";
 import type { Address } from "../core/endpoint.js";
+import type { FaultNeeds } from "../core/trial.js";
 import type { NetworkKind } from "../core/network.js";
 import { HostError } from "../core/usage-error.js";
 import type { ClusterDefinition } from "./launch.js";
@@ -54,7 +55,7 @@ interface ClusterNetworkOptions {
   readonly recordMessages: boolean;
   /** The host of each node, for the network of that kind. */
   readonly hosts: readonly RemoteHost[];
-  readonly faults: readonly Fault[];
+  readonly needs: FaultNeeds;
 }
 
 export async function openClusterNetwork(kind: NetworkKind, options: ClusterNetworkOptions): Promise<ClusterNetwork> {
@@ -139,17 +140,20 @@ async function openLinkNetwork({
 async function openNamespaceNetwork({
   nodes,
   hostNames,
-  faults,
+  needs,
   loopbackPorts,
 }: ClusterNetworkOptions): Promise<ClusterNetwork> {
-  const network = await openNamespaces({ nodes, faults, loopbackPorts, isPrivate: HAS_PRIVATE_NETWORK }).catch(
-    (error: unknown) => {
-      const hint = "a program gets the right to it with: unshare -Urn PROGRAM";
-      throw new HostError(HAS_PRIVATE_NETWORK ? errorMessage(error) : `${errorMessage(error)}; ${hint}`, {
-        cause: error,
-      });
-    },
-  );
+  const network = await openNamespaces({
+    nodes,
+    distributions: needs.distributions,
+    loopbackPorts,
+    isPrivate: HAS_PRIVATE_NETWORK,
+  }).catch((error: unknown) => {
+    const hint = "a program gets the right to it with: unshare -Urn PROGRAM";
+    throw new HostError(HAS_PRIVATE_NETWORK ? errorMessage(error) : `${errorMessage(error)}; ${hint}`, {
+      cause: error,
+    });
+  });
   const { links } = network;
   const hosts = nodes
     .map((node, i) => [network.hostOf(node), ...new Set([node, ...(hostNames?.[i] ?? [])])].join(" "))
@@ -172,8 +176,8 @@ async function openNamespaceNetwork({
 }
 
 /** Changes the firewall and the traffic control of the hosts only if the faults or a closed database need it. */
-async function openHostNetwork({ nodes, hosts, faults, closed }: ClusterNetworkOptions): Promise<ClusterNetwork> {
-  const faultKinds = new Set(faults.map(({ f }) => f));
+async function openHostNetwork({ nodes, hosts, needs, closed }: ClusterNetworkOptions): Promise<ClusterNetwork> {
+  const faultKinds = new Set(needs.kinds);
   const hostOf = (node: string): RemoteHost => hosts[nodes.indexOf(node)]!;
   const clientAddresses = await Promise.all(hosts.map((host) => findOwnAddress(host, OWN_PORT_BASE)));
   if (closed !== undefined)

@@ -2,7 +2,7 @@
 
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
-import type { DrawnKind } from "../../nemesis/schedule/schedule.js";
+import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
 import { CUT_MODES, DISTRIBUTIONS, type CustomFault } from "../../nemesis/system.js";
 import {
   option,

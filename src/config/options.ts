@@ -1,12 +1,10 @@
 /** The options of a test, for the command line, YAML and programs. */
 
 import * as z from "zod";
-import { isObject } from "../../checker/base/json.js";
 import { toKebabCase, invalidValue } from "../../checker/base/text.js";
 import type { ConsistencyName } from "../../checker/consistency/models.js";
 import type { LevelName } from "../../checker/isolation/levels.js";
 import type { ClaimName } from "../../checker/judge.js";
-import { TIMINGS, TARGETS, TRIGGERS } from "../../nemesis/schedule/schedule-options.js";
 import { NODE_NAME } from "../../nemesis/system.js";
 import { NODES_MAX, nameNodes, NAMED_NODES_MAX } from "../core/test-spec.js";
 import {
@@ -20,7 +18,6 @@ import {
   orWord,
   decimal,
   SWITCH,
-  timeRange,
   choice,
   type Inputs,
   type Given,
@@ -116,51 +113,25 @@ export const LOAD_OPTIONS = {
   allowVacuous: option("accept runs without successful operations or effective faults", SWITCH),
 };
 
-/** In YAML, `name: schedule` is a map. A schedule may contain commas, so it ends the list. */
-const TRIALS = z
-  .custom<string | readonly (string | { readonly [name: string]: string })[]>()
-  .transform((given): readonly string[] =>
-    [given].flat().flatMap((one) => {
-      if (isObject(one)) return Object.entries(one).map(([name, faults]) => `${name}: ${formatValue(faults)}`);
-      const [names = "", ...schedule] = formatValue(one).split(":");
-      return names.split(",").map((name, i, all) => [name.trim(), ...(i === all.length - 1 ? schedule : [])].join(":"));
-    }),
-  )
-  .meta({ form: "list" });
-
-/** With one of these, the faults are drawn at random times, as one trial. */
-export const DRAW_OPTIONS = {
-  nemesisInterval: option(
-    "draw faults at random, with this mean time between faults of a kind (default: a third of the run, at most 5 s)",
-    duration({ min: 0.01, max: 86_400 }, "s"),
-  ),
-  faultLength: option(
-    "how long a drawn fault lasts, such as 5ms..20s (default: half of the interval, at most 5 s)",
-    timeRange({ min: 1, max: 86_400_000 }),
-  ),
-  schedule: option("how drawn faults are distributed over time", choice(TIMINGS), { default: "intervals" }),
-  target: option(
-    "leader: aim drawn faults at the leader; datacenter, all: kill and pause whole data centres, or all nodes at once; client: hit single clients",
-    choice(TARGETS),
-    { placeholder: "<what>" },
-  ),
-  after: option(
-    "start each drawn fault after an election, or right after an acknowledged write (default: half of the kills follow a write)",
-    choice(TRIGGERS),
-    { placeholder: "<event>" },
-  ),
-};
-
 export const NEMESIS_OPTIONS = {
   nemesis: option("partition,kill,... or all", list(), { placeholder: "<faults>", default: "none", group: "Faults:" }),
   faults: option("faults from a file or an earlier run", text(), { placeholder: "<schedule>", group: "Faults:" }),
   trials: option(
-    "run these trials, however long they take: all, a part of a name, 'not NAME', or your own, 'NAME: at 0s kill n1 for 2s'; random: draw them until the time limit, as a campaign does",
-    TRIALS,
-    { placeholder: "<names>" },
+    "run the trials with these names, however long they take: all, a part of a name, or 'not NAME'",
+    list(),
+    {
+      placeholder: "<names>",
+    },
   ),
-  ...DRAW_OPTIONS,
+  random: option("draw trials until the time limit, as a campaign does", SWITCH),
+  nemesisInterval: option(
+    "instead of trials, inject a fault of each kind in every interval of this length, as Maelstrom does",
+    duration({ min: 0.01, max: 86_400 }, "s"),
+  ),
 };
+
+/** Each of these options says which trials there are, so a test has at most one of them. */
+export const PLAN_OPTIONS = ["faults", "trials", "random", "nemesisInterval"];
 
 export const HOST_OPTIONS = {
   hosts: option("remote hosts, as ssh knows them, such as db-1,db-2,db-3", list(), { placeholder: "<names>" }),
@@ -262,7 +233,7 @@ export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOpti
   const replaced = [
     ...Object.keys(REFERENCE_OPTIONS).filter(isNamed),
     ...(has("nemesis") || has("faults") ? ["nemesis", "faults", "trials"] : []),
-    ...(has("trials") ? ["faults", ...Object.keys(DRAW_OPTIONS)] : []),
+    ...(PLAN_OPTIONS.some(has) ? PLAN_OPTIONS : []),
     // An interval among the defaults is for the tests with faults.
     ...(formatValue(drawn ?? "none") === "none" ? ["nemesisInterval"] : []),
     ...(["hosts", "datacenters", "endpoints"].some(has) ? ["nodes"] : []),

@@ -3,16 +3,15 @@
 import { randomInt } from "node:crypto";
 import { invalidValue, formatList } from "../../checker/base/text.js";
 import { CLAIM_NAMES } from "../../checker/judge.js";
-import { listClients } from "../../nemesis/fault.js";
-import { numberOfClient } from "../../nemesis/system.js";
 import type { RunnableTest, ConfiguredDatabase, Placement, DatabaseSupport } from "../core/database.js";
 import { isRegister, type ParseResult, type TestSpec, type ScheduledTest } from "../core/test-spec.js";
+import { sumDurations, type Trial } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
 import { readOptions, readSettings, type Given, parseValue, choice } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { type Workload, listMethods } from "../workload/workload.js";
 import { chooseClaims } from "./claims.js";
-import { readNemesis, createSchedule, listFaultNames, findUnsupportedFaults } from "./fault-schedule.js";
+import { readWrittenTrials } from "./faults-file.js";
 import type { LoadedTest } from "./load.js";
 import {
   type GivenOptions,
@@ -25,7 +24,9 @@ import {
 } from "./options.js";
 import { readPlacement, readDatabaseSettings } from "./placement.js";
 import { withoutFaults, expandAllFaults, chooseFaultsOfPlan } from "./possible-faults.js";
-import type { Plan } from "./trials.js";
+import { findPlanProblems, listFaultNames, readNemesis } from "./plans/choose-plan.js";
+import { createStandardPlan } from "./plans/standard-plan.js";
+import { limitTime } from "./plans/written-plan.js";
 
 /** A test that is ready to run. */
 export interface PlannedTest extends RunnableTest {
@@ -45,8 +46,8 @@ export function planTest(loaded: LoadedTest, freshSeed = randomInt(2 ** 32)): Pa
   if (cluster === null) return { ok: false, problems };
   const plan = (options: GivenOptions, earlier: readonly string[] = []) =>
     planOnCluster({ ...loaded, options }, cluster, [...earlier]);
-  const { nemesis, faults, trials } = loaded.options;
-  const isWholePlan = nemesis === undefined && faults === undefined && trials !== undefined;
+  const { nemesis, faults, trials, random } = loaded.options;
+  const isWholePlan = nemesis === undefined && faults === undefined && (trials !== undefined || random === true);
   if (nemesis?.toString() !== "all" && !isWholePlan) return plan(loaded.options, problems);
   // Weaker models than linearizability often stay undecided if values repeat.
   const hasWorkload = [loaded.workload, cluster.database.workloads, cluster.database.defaults["workload"]].some(
@@ -62,15 +63,10 @@ export function planTest(loaded: LoadedTest, freshSeed = randomInt(2 ** 32)): Pa
   const { kinds, set, optional, untested } = chooseFaultsOfPlan(calm.value, replanTest);
   const whole = plan(mergeOptions({ set }, { ...options, nemesis: kinds.join() || "none" }));
   if (!whole.ok) return whole;
-  const { test, schedule } = whole.value;
+  const { test } = whole.value;
   return {
     ok: true,
-    value: {
-      ...whole.value,
-      loaded,
-      test: { ...test, nemesis: { ...test.nemesis, optional } },
-      schedule: { ...schedule, untested: [...(schedule.untested ?? []), ...untested] },
-    },
+    value: { ...whole.value, loaded, test: { ...test, nemesis: { ...test.nemesis, optional, omitted: untested } } },
   };
 }
 
@@ -131,18 +127,17 @@ export function planOnCluster(
   };
   const own = loaded.faults.map(({ name }) => name);
   const drawn = readNemesis(options, { ...cluster, own, leaseMs: chosen?.leaseMs }, problems);
-  const scheduled = { ...cluster, nemesis: drawn, hasDefaultTime: loaded.options["timeLimit"] === undefined };
-  const plan = problems.length > 0 ? null : createSchedule(scheduled, database, loaded.scheduleFolder ?? ".");
-  if (plan?.ok === false) problems.push(...plan.problems);
-  const { schedule, ...length }: Plan =
-    plan?.ok === true ? plan.value : { timeLimitMs, schedule: { format: 1, faults: [] } };
-  for (const client of new Set(schedule.faults.flatMap(({ fault }) => listClients(fault))))
-    if (numberOfClient(client) >= load.concurrency)
-      problems.push(
-        `a fault hits ${client}, which requires --concurrency ${numberOfClient(client) + 1} or more (clients count from 0)`,
-      );
-  const isChosen = drawn.script !== undefined || drawn.trials !== undefined;
-  const nemesis = isChosen ? { ...drawn, faults: listFaultNames(schedule.faults) } : drawn;
+  const written = problems.length > 0 ? null : readWritten(loaded, drawn.script, cluster, problems);
+  // Trials that are written down or chosen by name decide which kinds of faults there are, and how long the run takes.
+  const given =
+    written ??
+    (drawn.trials === undefined || problems.length > 0
+      ? null
+      : createStandardPlan({ test: { ...cluster, nemesis: drawn }, database }, []).known);
+  const nemesis =
+    given === null
+      ? drawn
+      : { ...drawn, faults: listFaultNames(given), ...(written === null && { selectedFrom: drawn.faults }) };
   if (chosen === null) return { ok: false, problems };
   const subject = { database, workload: chosen, faults: nemesis.faults };
   const { check, ...claimed } = chooseClaims(subject, load.expect, problems);
@@ -165,7 +160,7 @@ export function planOnCluster(
   const { name, options: values = {}, description = [], operations } = workload;
   const test: TestSpec = {
     ...cluster,
-    ...length,
+    ...(given !== null && { timeLimitMs: sumDurations(given) }),
     database: info,
     workload: {
       name,
@@ -186,18 +181,27 @@ export function planOnCluster(
   };
   problems.push(...(database.findProblems?.(test) ?? []));
   if (problems.length > 0) return { ok: false, problems };
-  return {
-    ok: true,
-    value: {
-      test,
-      schedule,
-      database,
-      workload,
-      faults: loaded.faults,
-      checkers: loaded.checkers,
-      loaded,
-    },
-  };
+  return checkPlan({ test, written, database, workload, loaded });
+}
+
+/** The trials of `--faults`; null without that option, or after adding a problem. */
+function readWritten(
+  { scheduleFolder = ".", options }: LoadedTest,
+  script: string | undefined,
+  test: Pick<TestSpec, "nodes" | "timeLimitMs" | "seed">,
+  problems: string[],
+): readonly Trial[] | null {
+  if (script === undefined) return null;
+  const read = readWrittenTrials(script, test, scheduleFolder);
+  if (read.ok) return options["timeLimit"] === undefined ? read.value : limitTime(read.value, test.timeLimitMs);
+  problems.push(...read.problems);
+  return null;
+}
+
+function checkPlan(parts: Omit<PlannedTest, "faults" | "checkers">): ParseResult<PlannedTest> {
+  const { faults, checkers } = parts.loaded;
+  const problems = findPlanProblems(parts);
+  return problems.length > 0 ? { ok: false, problems } : { ok: true, value: { ...parts, faults, checkers } };
 }
 
 /** Null after adding a problem. */
@@ -282,7 +286,7 @@ export const hasOwnCode = ({ workload, nemesis, checkers }: TestSpec): boolean =
   !workload.isBuiltIn || nemesis.own !== undefined || checkers !== undefined;
 
 /** Gives a test that was planned before its code again. The settings of the database are those of `loaded`. */
-export function restoreTest(loaded: LoadedTest, { test, schedule }: ScheduledTest): ParseResult<PlannedTest> {
+export function restoreTest(loaded: LoadedTest, { test, written }: ScheduledTest): ParseResult<PlannedTest> {
   const problems: string[] = [];
   const { nodes, datacenters, network, simulated } = test;
   const placement = { ...readPlacement(loaded.options, problems), nodes, datacenters, network, simulated };
@@ -294,12 +298,8 @@ export function restoreTest(loaded: LoadedTest, { test, schedule }: ScheduledTes
   const workload =
     database && (loaded.workload ?? createWorkload(database, test.workload.name, test.workload.options, problems));
   if (database === null || workload === null) return { ok: false, problems };
-  problems.push(...findUnsupportedFaults(test, database.support, schedule.faults));
   if (problems.length > 0) return { ok: false, problems };
   const { options = {}, description = [] } = workload;
   const restored = { ...test, database: database.info, workload: { ...test.workload, options, description } };
-  return {
-    ok: true,
-    value: { test: restored, schedule, database, workload, faults: loaded.faults, checkers: loaded.checkers, loaded },
-  };
+  return checkPlan({ test: restored, written, database, workload, loaded });
 }

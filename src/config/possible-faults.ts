@@ -1,15 +1,15 @@
 /** The faults that a cluster supports and under which its database keeps its promises: for `--nemesis all` and campaigns. */
 
-import type { Finding } from "../../checker/run/run-record.js";
+import type { Remark } from "../../checker/run/run-record.js";
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import type { FaultKind } from "../../nemesis/index.js";
 import { explainMissingKind, listSupportedParams } from "../../nemesis/inject/capabilities.js";
-import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
+import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { type Hazard, HAZARDS } from "../core/database.js";
 import type { ParseResult, TestSpec } from "../core/test-spec.js";
-import { DRAW_OPTIONS, NEMESIS_OPTIONS, type GivenOptions, omit, splitSettings, mergeOptions } from "./options.js";
+import { NEMESIS_OPTIONS, type GivenOptions, omit, splitSettings, mergeOptions } from "./options.js";
 import type { PlannedTest } from "./plan.js";
-import { PLANNED_KINDS } from "./trials.js";
+import { PLANNED_KINDS } from "./plans/situations.js";
 
 /** A hazard is a whole kind, or those of its faults in which a parameter has one of these values. */
 const HAZARDOUS: {
@@ -101,7 +101,7 @@ export function listPossibleFaults(planned: PlannedTest, replan: Replan, allowed
     });
     const usable = Object.fromEntries(params);
     if (params.some(([, words]) => words.length === 0)) return [];
-    const one = { nemesis: kind, schedule: "intervals", set: usable, timeLimit: 1, seed: 0 };
+    const one = { nemesis: kind, random: true, set: usable, timeLimit: 1, seed: 0 };
     const tried = replan(planned, mergeOptions(loaded.options, one));
     return tried.ok ? { kind, params: usable, keepsClaims: expectsSomething(tried.value.test) } : [];
   });
@@ -110,15 +110,14 @@ export function listPossibleFaults(planned: PlannedTest, replan: Replan, allowed
 /** Time for each kind with `--nemesis all`, s. */
 const TURN_S = 3;
 
-/** Replaces `--nemesis all` by the kinds. Drawn ones take turns by default, because together they would let nothing succeed. */
+/** Replaces `--nemesis all` by the kinds. */
 export function expandAllFaults(calm: PlannedTest, options: GivenOptions, replan: Replan): ParseResult<GivenOptions> {
   const possible = listPossibleFaults(calm, replan);
   const promised = possible.filter(({ keepsClaims }) => keepsClaims);
   const faults = promised.length > 0 ? promised : possible;
   if (faults.length === 0) return { ok: false, problems: ["--nemesis all: this cluster supports no faults"] };
-  const isDrawn = Object.keys(DRAW_OPTIONS).some((name) => options[name] !== undefined);
+  const isDrawn = options["nemesisInterval"] !== undefined;
   const defaults = {
-    ...(isDrawn && { schedule: "cycle" }),
     timeLimit: Math.max(calm.test.timeLimitMs / 1000, TURN_S * faults.length),
     set: mergeParams(faults.filter(({ kind }) => isDrawn || !PLANNED_KINDS.includes(kind))),
   };
@@ -161,7 +160,7 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
         ? explain(HAZARDOUS[hazard].kind, HAZARDOUS[hazard])
         : "not promised in campaign.withFaults",
     })),
-  ].filter((one): one is Finding => one.why !== null);
+  ].filter((one): one is Remark => one.why !== null);
   const optional = chosen.filter(({ kind }) => hazardous.includes(kind));
   return {
     kinds: chosen.map(({ kind }) => kind),

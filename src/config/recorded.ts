@@ -6,7 +6,7 @@ import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN } from "../core/secrets.js";
 import type { ParseResult, ScheduledTest, RunConfig, TestSpec, SuiteTestReference } from "../core/test-spec.js";
 import { formatValue } from "../option.js";
-import { readConfig, readFaultSchedule } from "../run/run-directory.js";
+import { readConfig, readTrials } from "../run/run-directory.js";
 import { isBuiltIn, loadDatabase, type LoadedTest } from "./load.js";
 import type { GivenOptions } from "./options.js";
 import { hasOwnCode, type PlannedTest, withOptions, restoreTest } from "./plan.js";
@@ -14,14 +14,14 @@ import { loadSuite } from "./suite.js";
 
 const refuse = (...problems: readonly string[]) => ({ ok: false, problems }) as const;
 
-/** The test and the schedule of the run in `dir`, with its seed. */
+/** The test and the trials of the run in `dir`, with its seed. A run that began no trial is planned again. */
 export function readRecordedTest(dir: string): ParseResult<ScheduledTest & Pick<RunConfig, "suite">> {
   const config = readConfig(dir);
   if (!config.ok) return config;
-  const schedule = readFaultSchedule(dir, config.value);
-  if (!schedule.ok) return schedule;
+  const trials = readTrials(dir, config.value);
+  if (!trials.ok) return trials;
   const { format: _f, id: _i, version: _v, startedAt: _s, command: _c, suite, ...test } = config.value;
-  return { ok: true, value: { test, schedule: schedule.value, suite } };
+  return { ok: true, value: { test, written: trials.value.length === 0 ? null : trials.value, suite } };
 }
 
 /** Whether a test can be repeated only with a file that the user names. */

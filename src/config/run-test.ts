@@ -9,7 +9,7 @@ import type { PreparedPrograms } from "../core/database.js";
 import { type RunObserver, completeObserver } from "../core/observer.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { hideValues } from "../core/secrets.js";
-import { hasRandomTrials, type ScheduledTest } from "../core/test-spec.js";
+import { type ScheduledTest } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
 import type { CheckOptions } from "../run/judge-options.js";
@@ -18,9 +18,9 @@ import { type RunOptions, runInMemory, run } from "../run/run.js";
 import { loadTest, type Origin } from "./load.js";
 import { HOST_OPTIONS, formatOptions, type GivenOptions } from "./options.js";
 import { type PlannedTest, planTest, restoreTest } from "./plan.js";
-import { RandomTrials } from "./random-trials.js";
 import { needsUserCode } from "./recorded.js";
 import { requireResources, chooseNetwork } from "./requirements.js";
+import { createPlan } from "./plans/choose-plan.js";
 import { loadOrigin } from "./suite.js";
 import type { Test } from "./test.js";
 
@@ -76,7 +76,10 @@ export async function runTest(
   const planned = "loaded" in test ? test : await loadAndPlan(test);
   const allowVacuous = planned.loaded.options["allowVacuous"] === true;
   if (options.out === null)
-    return runInMemory(addSource(planned), { allowVacuous, informational: options.informational });
+    return runInMemory(
+      { ...planned, plan: createPlan(planned) },
+      { allowVacuous, informational: options.informational },
+    );
   const {
     out = "runs",
     signal = new AbortController().signal,
@@ -118,7 +121,7 @@ export async function runTest(
       );
     const spec = { ...planned.test, network: place, database: { ...planned.test.database, ...programs?.info } };
     const result = await run(
-      addSource({ ...planned, test: spec }),
+      { ...planned, test: spec, plan: createPlan(planned) },
       // The run cannot continue without one of its hosts.
       {
         ...rest,
@@ -136,12 +139,6 @@ export async function runTest(
     await Promise.all((hosts ?? []).map((host) => host.close()));
   }
 }
-
-/** A test that was run before has its trials already. */
-const addSource = (planned: PlannedTest) =>
-  hasRandomTrials(planned.test) && planned.schedule.trials === undefined
-    ? { ...planned, source: new RandomTrials(planned) }
-    : planned;
 
 async function loadAndPlan(test: Test): Promise<PlannedTest> {
   const loaded = await loadTest(test, ".");
@@ -171,9 +168,9 @@ export interface PortableTest extends ScheduledTest {
   readonly options: GivenOptions;
 }
 
-export function packTest({ test, schedule, loaded: { origin, options } }: PlannedTest): PortableTest {
+export function packTest({ test, written, loaded: { origin, options } }: PlannedTest): PortableTest {
   if (origin === null) throw new Error(HAS_FUNCTIONS.why);
-  return { test, schedule, origin, options };
+  return { test, written, origin, options };
 }
 
 /** @throws UsageError if its file has changed */

@@ -9,7 +9,7 @@ import { UsageError } from "../core/usage-error.js";
 import type { Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { type Origin, type LoadedTest, loadDatabase, addParts } from "./load.js";
-import { DRAW_OPTIONS, type Expect, mergeOptions, omit } from "./options.js";
+import { type Expect, mergeOptions, omit, PLAN_OPTIONS } from "./options.js";
 import { planTest, type PlannedTest } from "./plan.js";
 import { findSuiteFile, SUITE_FILES, readConfigFile, locateIn } from "./read-file.js";
 import { isTest, type Test, type TestParts, splitTest } from "./test.js";
@@ -184,9 +184,7 @@ async function readSuite(given = ".") {
     loaded: await load(suite.database ?? REFERENCE, ["database"]),
     parts: readRun(suite.run, ["run"], report),
   };
-  const hasFaults = ["faults", "trials", ...Object.keys(DRAW_OPTIONS)].some(
-    (name) => common.parts.options[name] !== undefined,
-  );
+  const hasFaults = PLAN_OPTIONS.some((name) => common.parts.options[name] !== undefined);
   const listed = suite.tests ?? [{ name: "trials", ...(!hasFaults && { run: { trials: "all" } }) }];
   const tests = [];
   for (const [i, test] of listed.entries()) {

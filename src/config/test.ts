@@ -4,7 +4,7 @@ import * as z from "zod";
 import { toKebabCase } from "../../checker/base/text.js";
 import type { Checker } from "../../checker/judge.js";
 import { FAULT_KINDS } from "../../nemesis/fault.js";
-import type { DrawnKind } from "../../nemesis/schedule/schedule.js";
+import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
 import { NODE_NAME, type CustomFault } from "../../nemesis/system.js";
 import type { Database } from "../core/database.js";
 import type { DatabaseDefinition } from "../database/definition.js";
@@ -91,7 +91,10 @@ const ownParts = z.object({
         .refine((all) => Object.values(all).includes("write"), "expected at least one write")
         .optional(),
       generator: code.optional(),
+      readBack: code.optional(),
       final: code.optional(),
+      fill: code.optional(),
+      probe: z.looseObject({ write: code, read: code }).optional(),
       checkers,
     })
     .refine(

@@ -2,17 +2,18 @@
 
 import type { Checker, ClaimName } from "../../checker/judge.js";
 import type { DataCoverage, NodeExit } from "../../checker/run/run-record.js";
-import type { CustomFault, Fault, FaultSupport, Target, UndoJournal } from "../../nemesis/index.js";
+import type { CustomFault, FaultSupport, Target, UndoJournal } from "../../nemesis/index.js";
 import type { Given } from "../option.js";
 import type { TxnMapping } from "../workload/txn.js";
 import type { Workload } from "../workload/workload.js";
-import type { Client, Exchange } from "./client.js";
+import type { Client, Completion, Exchange } from "./client.js";
 import type { DatacenterConfig } from "./datacenters.js";
 import type { Guarantees } from "./guarantees.js";
 import type { NetworkKind } from "./network.js";
 import type { RunObserver } from "./observer.js";
 import type { TestCluster } from "./test-cluster.js";
 import type { DatabaseInfo, ScheduledTest, TestSpec } from "./test-spec.js";
+import type { FaultNeeds } from "./trial.js";
 
 /** A database that kvtest can test, before its settings are applied. Presets such as `etcd()` and definitions become one. */
 export interface Database {
@@ -164,8 +165,8 @@ export interface StartContext {
   /** Different for every run, so that runs on a database that outlives them do not see each other's keys. */
   readonly keyPrefix: string;
   readonly journal: UndoJournal;
-  /** The faults of the schedule. Only what they need is set up. */
-  readonly faults: readonly Fault[];
+  /** Only what the faults of the plan need is set up. */
+  readonly needs: FaultNeeds;
   /** The host of each node, if the network is "hosts". Only `cluster` can use them. */
   readonly hosts?: readonly ConnectedHost[];
   readonly recordMessages: boolean;
@@ -208,8 +209,8 @@ export interface ClusterClients {
   readonly writing?: readonly string[];
   /** Nodes whose answers to reads mean nothing, unless they are among the homes. Default: none. */
   readonly unreadable?: readonly string[];
-  /** How the state of a replica is read. keys: by reading every register. none: it cannot be. */
-  readonly state: "dump" | "keys" | "none";
+  /** Reads the whole state of one node, as lists of concurrent values by key. Absent: its keys can only be read one by one. */
+  readonly dump?: (node: string) => Promise<Completion>;
   /** The number of nodes that hold each key; null: all. */
   readonly replicas: number | null;
   /** Closes the connections that belong to no client thread. */

@@ -28,3 +28,10 @@ const READS: ReadonlySet<string> = new Set(["read", "dump"]);
 
 export const completionTypeOf = (error: ErrorName, f: string): "fail" | "info" =>
   READS.has(f) || ERRORS[error].definite ? "fail" : "info";
+
+/** Whether the error of a completion has one of these names. It is recorded as the name, a colon, and a message. */
+export const isErrorOf = (names: readonly ErrorName[], error: string): boolean =>
+  names.some((name) => error === name || error.startsWith(`${name}:`));
+
+/** An answer such as that a lock is taken. However often it comes, it does not show that the database is broken. */
+export const isRefusal = (error: string): boolean => isErrorOf(["mismatch", "conflict"], error);

@@ -2,16 +2,15 @@
 
 import type { JsonObject } from "../../checker/base/json.js";
 import type { ClaimName } from "../../checker/judge.js";
-import type { Finding } from "../../checker/run/run-record.js";
+import type { Remark } from "../../checker/run/run-record.js";
 import type { CheckableWorkload } from "../../checker/workload/workload.js";
-import { type Fault, listClients, type TimedFault } from "../../nemesis/fault.js";
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
 import type { PartitionShape } from "../../nemesis/schedule/grudge.js";
-import type { ScheduleOptions } from "../../nemesis/schedule/schedule-options.js";
 import { nameClient } from "../../nemesis/system.js";
 import type { OperationKinds } from "../workload/workload.js";
 import type { DatacenterConfig } from "./datacenters.js";
 import type { NetworkKind } from "./network.js";
+import type { Trial } from "./trial.js";
 
 export type ParseResult<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly problems: readonly string[] };
@@ -80,8 +79,6 @@ export interface DatabaseInfo {
   readonly messages?: "maelstrom";
   /** The minimum share of successful operations, 0..1. Absent: any. */
   readonly availability?: number;
-  /** Whether its client is part of kvtest, and so not suspected of reporting wrong outcomes. */
-  readonly hasOwnClient: boolean;
   /** Precedes every key of the history in the database. Absent: nothing does. */
   readonly keyPrefix?: string;
   /** Settings that permit violations of linearizability. Absent: none are known. */
@@ -141,14 +138,10 @@ export interface NemesisConfig {
   readonly own?: readonly string[];
   /** The shapes that `partition` draws from. */
   readonly partitions: readonly PartitionShape[];
-  /** Mean time between the starts of two faults of the same kind, ms. */
-  readonly intervalMs: number;
-  /** The shortest and the longest fault, ms. Absent: about half of the interval. */
-  readonly lengthMs?: readonly [number, number];
-  /** How drawn faults are distributed over time. Absent: they are not drawn, but planned as trials. */
-  readonly timing?: NonNullable<ScheduleOptions["timing"]>;
-  readonly target?: NonNullable<ScheduleOptions["target"]>;
-  readonly after?: NonNullable<ScheduleOptions["after"]>;
+  /** Faults of each kind begin at this interval, in one trial. Absent: each trial has its own faults. */
+  readonly intervalMs?: number;
+  /** The trials are drawn during the run. Absent: they are planned. */
+  readonly random?: true;
   /** The clients hold leases of this length, so faults hit single clients too, and trials outlast a lease. Absent: they hold none. */
   readonly leaseMs?: number;
   /** Restricts partitions between data centres to these two. */
@@ -157,8 +150,12 @@ export interface NemesisConfig {
   readonly params?: FaultParams;
   /** As for `--trials`. Absent: those that fit into the time limit. */
   readonly trials?: readonly string[];
+  /** With `trials`: the kinds among whose trials it selects. `faults` then has only those that remain. */
+  readonly selectedFrom?: readonly string[];
   /** The kinds that kvtest chose by itself. If one has no effect, it is listed as not tested. Absent: the user asked for all. */
   readonly optional?: readonly string[];
+  /** The kinds that kvtest left out when it chose them, with the reasons. Absent: the user chose the kinds. */
+  readonly omitted?: readonly Remark[];
   /** The file that the schedule was read from. `faults` then lists the kinds that it contains. */
   readonly script?: string;
 }
@@ -166,56 +163,9 @@ export interface NemesisConfig {
 /** The clients that planned and drawn faults hit. With leases, the first is mostly a holder, and the second asks for one. */
 export const AIMED_CLIENTS = [nameClient(0), nameClient(1)] as const;
 
-export const aimsAtClients = ({ leaseMs, target }: NemesisConfig): boolean =>
-  leaseMs !== undefined || target === "client";
-
-/** The single clients that faults may hit in a run. Only they need links of their own. */
-export const listTargetedClients = ({ nemesis }: TestSpec, faults: readonly Fault[]): readonly string[] => [
-  ...new Set([...(aimsAtClients(nemesis) ? AIMED_CLIENTS : []), ...faults.flatMap(listClients)]),
-];
-
-/** The content of `faults.json`. */
-export interface FaultSchedule {
-  readonly format: 1;
-  /** Their times leave out the recovery and the read-back after each trial, as does the time limit. */
-  readonly faults: readonly TimedFault[];
-  /** In order of time. Absent: the run is one trial. */
-  readonly trials?: readonly Trial[];
-  /** What the trials leave out. */
-  readonly untested?: readonly Finding[];
-}
-
-export const NO_FAULT = "no fault";
-
-/** Whether the trials are drawn during the run. Until it has ended, the schedule has only examples of their faults. */
-export const hasRandomTrials = ({ nemesis }: Pick<TestSpec, "nemesis">): boolean => nemesis.trials?.join() === "random";
-
-/** One situation of a run. It has the faults from `atMs` until the next trial, or until the time limit. */
-export interface Trial {
-  /** In the user's words, such as "leader isolated". */
-  readonly name: string;
-  readonly atMs: number;
-  /** Its faults are written as if this node led. The run swaps it with the node that does. Absent: they hit the nodes that they name. */
-  readonly leader?: string;
-  /** Its time begins when so many writes have been acknowledged, at the latest after the recovery timeout. Absent: at once. */
-  readonly writes?: number;
-  /**
-   * It ends before its time when so many writes have been acknowledged during its faults, or when the cluster goes on in spite of
-   * them: with another leader, if it names one. Absent: it does not.
-   */
-  readonly until?: number | "failover";
-  /** The next trial begins as soon as the faults are reverted. Absent: when the database serves again, after a read-back. */
-  readonly isHurried?: true;
-  /** How long clients wait for a reply until the faults are reverted. Absent: as in the test. */
-  readonly timeoutMs?: number;
-  /** The client threads that wait until the trial is over, and then as long as in the test. Absent: none. */
-  readonly patient?: readonly number[];
-  /** max: clients do not wait between operations. fill: the same, and each write of a register has a new key. Absent: as in the test. */
-  readonly load?: "max" | "fill";
-}
-
 /** Everything that decides what a run does, besides code. */
 export interface ScheduledTest {
   readonly test: TestSpec;
-  readonly schedule: FaultSchedule;
+  /** The trials of `--faults` or of an earlier run. Null: they follow from `test.nemesis`. */
+  readonly written: readonly Trial[] | null;
 }

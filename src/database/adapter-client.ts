@@ -98,7 +98,7 @@ export class AdapterClient implements Client {
 
   async invoke(op: Invocation, operation?: number): Promise<Completion> {
     const { home, timeoutMs, mapping = null, operations, encoding = PLAIN, onExchange } = this.#options;
-    const steps = mapping === null || op.f === "dump" ? null : mapping.steps(op.f, op.value);
+    const steps = mapping === null ? null : mapping.steps(op.f, op.value);
     const abort = new AbortController();
     const options: OperationOptions = {
       // A signal costs as much as a request to Redis, so it is made only for clients that use it.

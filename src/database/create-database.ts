@@ -1,6 +1,9 @@
 /** The `Database` of a definition: one that kvtest knows, or a user's. kvtest starts it, or attaches to a running cluster. */
 
-import type { DataCoverage, Finding } from "../../checker/run/run-record.js";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { DUMP } from "../../checker/history/operation.js";
+import type { DataCoverage, NodeExit, Remark } from "../../checker/run/run-record.js";
 import { SHAPE_NAMES, type ShapeName } from "../../checker/shapes.js";
 import { describePlacement } from "../cluster/cluster.js";
 import { listMissing } from "../cluster/packages.js";
@@ -13,7 +16,8 @@ import type {
   ConfiguredDatabase,
 } from "../core/database.js";
 import { guaranteeAll, type Guarantees } from "../core/guarantees.js";
-import { isRegister, listTargetedClients, type TestSpec } from "../core/test-spec.js";
+import { isRegister, type TestSpec } from "../core/test-spec.js";
+import { isDiskFull } from "../run/full-disk.js";
 import { UsageError } from "../core/usage-error.js";
 import { recordInput } from "../core/inputs.js";
 import { createDatabaseClient, type DatabaseDefinition, listOperations } from "./definition.js";
@@ -22,6 +26,7 @@ import { AdapterClient } from "./adapter-client.js";
 import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
 import { Encoding } from "./encoding.js";
 import { checkDefinition, findEndpoint, listEndpoints, type ReachableCluster } from "./preflight/check-definition.js";
+import type { TriedShapes } from "./preflight/try-shapes.js";
 import { type ChosenPrograms, choosePrograms, exportChoices, listProgramFiles } from "./choose-programs.js";
 import { openFiles, startExternalCluster } from "./start-cluster.js";
 import {
@@ -86,7 +91,6 @@ function configure(
       ...(image !== undefined && bin === undefined && { image }),
       ...(attach && { isAttached: true }),
       logs: "failures",
-      hasOwnClient: isBuiltIn,
     },
     support: describeDefinitionSupport(written, placed),
     promises: describePromises(written, placed.nodes),
@@ -116,26 +120,61 @@ function configure(
     async start(context) {
       const { definition } = await findPrograms();
       const { nodes, seed } = context.test;
-      const cluster = await (definition.attach === undefined
-        ? startExternalCluster({
-            ...describePlacement(context),
-            seed,
-            keyPrefix: context.keyPrefix,
-            warn: context.observer.warning,
-            database: definition,
-            cwd,
-          })
-        : AttachedCluster.open(nodes, definition, () =>
-            openFiles({ dir: context.dir, project: cwd, warn: context.observer.warning }, definition, false),
-          ));
-      try {
-        return await connectClients(cluster, { ...chosen, definition }, context);
-      } catch (error) {
-        await cluster.stop();
-        throw error;
-      }
+      const open = (): Promise<ReachableCluster> =>
+        definition.attach === undefined
+          ? startExternalCluster({
+              ...describePlacement(context),
+              seed,
+              keyPrefix: context.keyPrefix,
+              warn: context.observer.warning,
+              database: definition,
+              cwd,
+            })
+          : AttachedCluster.open(nodes, definition, () =>
+              openFiles({ dir: context.dir, project: cwd, warn: context.observer.warning }, definition, false),
+            );
+      return startUnharmed(open, { ...chosen, definition }, context);
     },
   };
+}
+
+const HARMFUL_MAX = 5;
+
+/** What earlier clusters of this run have shown. */
+interface EarlierHarm {
+  readonly harmful: readonly Remark[];
+  /** The exits that no shape explains so far. Null: no cluster was harmed. */
+  readonly exits: readonly NodeExit[] | null;
+}
+
+/**
+ * Starts the cluster and connects its clients. If a key or value of the preflight harms it, a new cluster tries the shapes one by one
+ * to find out which. The run then gets a fresh cluster, and goes on without that shape.
+ */
+async function startUnharmed(
+  open: () => Promise<ReachableCluster>,
+  chosen: ChosenDatabase,
+  context: StartContext,
+): Promise<StartedDatabase> {
+  const canRestart = chosen.definition.attach === undefined && context.hosts === undefined;
+  for (let earlier: EarlierHarm = { harmful: [], exits: null }; ; ) {
+    const cluster = await open();
+    const { harm, ...started } = await connectClients(cluster, chosen, context, earlier).catch(
+      async (error: unknown) => {
+        await cluster.stop();
+        throw error;
+      },
+    );
+    const exits = [...(earlier.exits ?? []), ...(started.exits ?? [])];
+    if (harm === null) return { ...started, exits };
+    // Harm that no shape explains, or that follows ever more of them, has another cause. The run judges what is left of the cluster.
+    const hasOtherCause = (harm.shape === null && earlier.exits !== null) || earlier.harmful.length >= HARMFUL_MAX;
+    if (!canRestart || hasOtherCause || isDiskFull(context.dir, [harm.why])) return { ...started, exits };
+    await cluster.stop();
+    rmSync(join(context.dir, "data"), { recursive: true, force: true });
+    const found = harm.shape === null ? [] : [{ what: harm.shape, why: harm.why }];
+    earlier = { harmful: [...earlier.harmful, ...found], exits: harm.shape === null ? exits : [] };
+  }
 }
 
 /** Runs the preflight on a cluster that is ready, and makes its clients. They wait in its time. @throws DefinitionError */
@@ -143,15 +182,25 @@ export async function connectClients(
   cluster: ReachableCluster,
   chosen: ChosenDatabase,
   context: StartContext,
-): Promise<StartedDatabase> {
+  { harmful, exits: earlierExits }: EarlierHarm = { harmful: [], exits: null },
+): Promise<StartedDatabase & Pick<TriedShapes, "harm">> {
   const { definition, cwd } = chosen;
   const { time } = cluster;
   const { test, keyPrefix } = context;
   // Workloads of users choose their own data.
   const hasShapes = test.workload.isBuiltIn && isRegister(test.workload);
-  const wanted = hasShapes ? listWantedShapes(definition) : [];
-  const { writers, unreadable, exits, data: tried } = await checkDefinition(cluster, chosen, context, wanted);
-  const data = hasShapes ? describeData(definition, test, tried) : {};
+  const wanted = (hasShapes ? listWantedShapes(definition) : []).filter(
+    (name) => !harmful.some(({ what }) => what === name),
+  );
+  const {
+    writers,
+    unreadable,
+    exits,
+    data: tried,
+  } = await checkDefinition(cluster, chosen, context, wanted, earlierExits !== null);
+  const data = hasShapes ? describeData(definition, test, tried, harmful) : {};
+  const harm = tried?.harm ?? null;
+  if (harm !== null) context.observer.warning(`unusual keys and values (\`shapes: []\` sends none): ${harm.why}`);
   const encoding = new Encoding(keyPrefix, data.shapes);
   const direct = { ...describeClients(context, cluster, { definition, cwd, encoding }), unreadable };
   const clients = routeClients(direct, {
@@ -164,10 +213,15 @@ export async function connectClients(
       typeof definition.leader === "string" ? definition.leader : ((await cluster.system.leader?.()) ?? null),
     warn: context.observer.warning,
   });
-  if (test.workload.check?.name !== "watch") return { cluster, exits, data, clients };
+  if (test.workload.check?.name !== "watch") return { cluster, exits, data, clients, harm };
   const open = (node: string) =>
     createDatabaseClient(definition, node, { endpoints: listEndpoints(cluster), cwd, boundary: cluster.boundary });
-  return { cluster, exits, clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs, time }) };
+  return {
+    cluster,
+    exits,
+    harm,
+    clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs, time }),
+  };
 }
 
 /** What a `client` can carry is not known, so it gets only the shapes that its definition asks for. */
@@ -179,9 +233,15 @@ function listWantedShapes(definition: DatabaseDefinition): readonly ShapeName[] 
 }
 
 /** What a register workload sends, and what it leaves out. `tried`: what the preflight found. */
-function describeData(definition: DatabaseDefinition, test: TestSpec, tried: DataCoverage | null): DataCoverage {
+function describeData(
+  definition: DatabaseDefinition,
+  test: TestSpec,
+  tried: TriedShapes | null,
+  harmful: readonly Remark[],
+): DataCoverage {
   const wanted = listWantedShapes(definition);
-  const { untested: refused = [], changed } = tried ?? {
+  const { untested: refused, changed } = tried ?? {
+    changed: undefined,
     untested: triesShapes(definition) ? wanted.map((what) => ({ what, why: "the preflight ended early" })) : [],
   };
   const { deleteRate, cas } = test.workload.options;
@@ -191,15 +251,20 @@ function describeData(definition: DatabaseDefinition, test: TestSpec, tried: Dat
   const isWeak = deleteRate === undefined;
   const excluded =
     wanted.length === 0 ? ["keys and values of other shapes"] : SHAPE_NAMES.filter((one) => !wanted.includes(one));
-  const untested: readonly Finding[] = [
+  const untested: readonly Remark[] = [
     ...(deleteRate ? [] : [{ what: "deletes", why: explain("delete", isWeak ? UNDECIDED_WITH_DELETES : undefined) }]),
     ...(cas === false ? [{ what: "compare-and-set operations", why: explain("cas") }] : []),
     ...excluded.map((what) => ({ what, why: "they are not among the shapes of the definition" })),
     ...refused,
   ];
   // One that came back changed would only repeat that, and hide other defects.
-  const failed = [...refused, ...(changed ?? [])].map(({ what }) => what);
-  return { shapes: wanted.filter((name) => !failed.includes(name)), untested, changed };
+  const failed = [...refused, ...(changed ?? []), ...harmful].map(({ what }) => what);
+  return {
+    shapes: wanted.filter((name) => !failed.includes(name)),
+    untested,
+    changed,
+    ...(harmful.length > 0 && { harmful }),
+  };
 }
 
 const UNDECIDED_WITH_DELETES = "with them, models weaker than linearizable could not be decided";
@@ -222,7 +287,7 @@ function listPromises({ definition: { name, promises = {} }, isBuiltIn }: Chosen
 }
 
 function describeClients(
-  { test, faults, observer, onExchange }: StartContext,
+  { test, needs, observer, onExchange }: StartContext,
   cluster: ReachableCluster,
   { definition, cwd, encoding }: Pick<ChosenDatabase, "definition" | "cwd"> & { readonly encoding: Encoding },
   followsRedirects = true,
@@ -231,11 +296,8 @@ function describeClients(
   const reported = new Set<string>();
   const { check, options } = test.workload;
   const locks = check?.name === "lock" && options["renewal"] === "automatic" ? new HeldLocks(cluster.time) : undefined;
-  const programs =
-    typeof definition.client === "object"
-      ? listTargetedClients(test, faults).map((name) => new ClientProcesses(name))
-      : [];
-  return {
+  const programs = typeof definition.client === "object" ? needs.clients.map((name) => new ClientProcesses(name)) : [];
+  const clients: ClusterClients = {
     homes: clientNodes === "leader" ? test.nodes : clientNodes,
     serving: clientNodes === "leader" ? "leader" : "each",
     targets: programs.map(({ target }) => target),
@@ -265,7 +327,11 @@ function describeClients(
           reported.add(error);
         },
       }),
-    state: listOperations(definition).includes("dump") ? "dump" : "keys",
     replicas: null,
   };
+  const dump = (node: string) => {
+    const client = clients.open(node, null);
+    return client.invoke({ f: DUMP, key: null, value: null, process: -1, time: 0 }).finally(() => client.close());
+  };
+  return listOperations(definition).includes(DUMP) ? { ...clients, dump } : clients;
 }

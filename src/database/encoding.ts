@@ -2,7 +2,7 @@
 
 import type { Json } from "../../checker/base/json.js";
 import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
-import { PROBE_PREFIX } from "../run/await-replicas.js";
+import { PROBE_PREFIX } from "../run/prober.js";
 
 /** A store of texts returns 5 as "5". */
 export const formatText = (value: Json): string => (typeof value === "string" ? value : JSON.stringify(value));

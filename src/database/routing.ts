@@ -7,7 +7,7 @@ import type { ClusterClients } from "../core/database.js";
 import type { ErrorName } from "../core/outcome.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { type DatabaseDefinition, listOperations } from "./definition.js";
-import { PROBE_PREFIX } from "../run/await-replicas.js";
+import { PROBE_PREFIX } from "../run/prober.js";
 import type { Invocation } from "../workload/generator.js";
 import { microOpMapping } from "../workload/micro-ops.js";
 import { isReadOnlyTxn } from "../../checker/base/micro-op.js";

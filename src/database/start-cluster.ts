@@ -29,7 +29,7 @@ export async function startExternalCluster(given: ExternalClusterOptions): Promi
   let cluster: Cluster | null = null;
   const addresses = () =>
     cluster?.nodes.map(({ name }) => ({ name, ...(cluster?.directAddressOf(name) ?? UNKNOWN_ADDRESS) }));
-  const { database, cwd, dir, seed, keyPrefix, faults = [], warn = () => undefined } = options;
+  const { database, cwd, dir, seed, keyPrefix, needs, warn = () => undefined } = options;
   const clientFiles = await openFiles({ dir, project: cwd, keyPrefix, warn }, database, options.hosts === undefined);
   const hosts = listHosts(options);
   const program = createExternalProgram({
@@ -42,7 +42,7 @@ export async function startExternalCluster(given: ExternalClusterOptions): Promi
     seed,
     warn,
     keyPrefix,
-    faultKinds: new Set(faults.map(({ f }) => f)),
+    faultKinds: new Set(needs?.kinds),
     addresses: () => addresses() ?? [],
   });
   const adapted =

@@ -87,7 +87,6 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
           logs: "end",
           messages: "maelstrom",
           ...(availability !== undefined && { availability }),
-          hasOwnClient: true,
         },
         nodes,
         network,
@@ -107,7 +106,7 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
         ),
         campaign: {},
         guarantees: () => ({}),
-        async start({ test, dir, journal, faults, observer: runObserver }) {
+        async start({ test, dir, journal, needs, observer: runObserver }) {
           // One of `workloads`.
           const workload: MaelstromWorkload = MAELSTROM_WORKLOADS[test.workload.name as MaelstromWorkloadName];
           const cluster = new MaelstromCluster({
@@ -115,7 +114,7 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
             seed: test.seed,
             latency: { meanMs: latency, distribution: latencyDist },
             program,
-            faultKinds: new Set(faults.map(({ f }) => f)),
+            faultKinds: new Set(needs.kinds),
             dir,
             files: await NodeFiles.open({ dir, project: ".", warn: runObserver.warning }),
             journal,
@@ -131,7 +130,6 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
             // Without a proxy, only the leader of a consensus protocol serves clients.
             serving: final.kind === "once" ? "leader" : "each",
             open: (home) => cluster.openClient(home, { execute: createExecutor(), isRead, timeoutMs: test.timeoutMs }),
-            state: "none",
             replicas: null,
           };
           return { cluster, clients };
@@ -153,7 +151,7 @@ function createWorkload(
     timeoutMs: name === "lin-kv" ? Math.max(10 * settings.latency, 1000) : TIMEOUT_MS,
     generator: (parameters) => main({ ...settings, ...parameters }),
     ...(final.kind === "once" && {
-      final: (keys, { concurrency }) => final.reads(keys, concurrency, settings.nodes.length),
+      readBack: (keys, { concurrency }) => final.reads(keys, concurrency, settings.nodes.length),
     }),
     ...(final.kind === "until-converged" && {
       final: (keys) => eachThread(once(final.read(keys))),

@@ -34,7 +34,7 @@ export class ElectedLeaderClient implements Client {
 
   /** The node that is asked first. The completion names the one that answered. */
   nodeFor(op: Invocation): string {
-    return this.#fixedNode(op.f, this.#buildRequest(op, null)) ?? this.#router.likelyLeader;
+    return this.#fixedNode(this.#buildRequest(op, null)) ?? this.#router.likelyLeader;
   }
 
   async invoke(op: Invocation, operation?: number): Promise<Completion> {
@@ -43,7 +43,7 @@ export class ElectedLeaderClient implements Client {
     // Process numbers are never reused, so the process and a counter identify a session.
     const session = { client: `process ${op.process}`, seq: this.#seq++ };
     const request = this.#buildRequest(op, this.#options.sessions === true ? session : null);
-    const fixed = this.#fixedNode(op.f, request);
+    const fixed = this.#fixedNode(request);
     const { node, answer } =
       fixed !== null
         ? { node: fixed, answer: await this.#router.requestFrom(fixed, request, timeoutMs, operation) }
@@ -58,7 +58,7 @@ export class ElectedLeaderClient implements Client {
       // The reply to a transaction is the list of its completed micro-operations.
       return { type: "ok", value: mapping.result(op.f, op.value, answer.value as readonly Json[]), node };
     }
-    return { type: "ok", value: op.f === "read" || op.f === "dump" ? answer.value : op.value, node };
+    return { type: "ok", value: op.f === "read" ? answer.value : op.value, node };
   }
 
   close(): void {
@@ -66,9 +66,8 @@ export class ElectedLeaderClient implements Client {
   }
 
   /** The node that executes this operation regardless of who leads; null: the leader executes it. */
-  #fixedNode(f: string, request: Request): string | null {
-    const { home, readFrom = null } = this.#options;
-    if (f === "dump") return home;
+  #fixedNode(request: Request): string | null {
+    const { readFrom = null } = this.#options;
     const isRead = request.op === "read" || (request.op === "txn" && isReadOnlyTxn(request.ops));
     return isRead ? readFrom : null;
   }
@@ -76,7 +75,6 @@ export class ElectedLeaderClient implements Client {
   #buildRequest(op: Invocation, sessionId: Session | null): Request {
     const { mapping } = this.#options;
     const session = sessionId === null ? {} : { session: sessionId };
-    if (op.f === "dump") return { op: "dump" };
     if (mapping !== null) return { op: "txn", ops: mapping.steps(op.f, op.value), ...session };
     const key = op.key ?? "";
     if (op.f === "read") return { op: "read", key };

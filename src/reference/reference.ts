@@ -1,5 +1,6 @@
 /** The `Database` of the reference store: a cluster of processes, or its simulation. */
 
+import { DUMP } from "../../checker/history/operation.js";
 import { toKebabCase } from "../../checker/base/text.js";
 import type { FaultKind } from "../../nemesis/fault.js";
 import type { Time } from "../../nemesis/index.js";
@@ -208,7 +209,6 @@ export function describeReferenceStore({ protocol, nodes, bug, given }: StoreCon
     ),
     description: [...describeProtocol(protocol, nodes.length), ...(bug === undefined ? [] : [`planted bug ${bug}`])],
     logs: "none",
-    hasOwnClient: true,
     // Nothing is known about a store with a planted bug.
     weakSettings: bug === undefined ? mode.listWeakSettings(protocol, nodes.length) : [],
     latestWriteWins: protocol.mode !== "gossip" || !["none", "counter"].includes(protocol.versioning),
@@ -240,7 +240,15 @@ export function describeClients(test: ClientConfig, cluster: Reachable): Cluster
         home,
         mapping,
       ),
-    state: "dump",
+    dump(home) {
+      const client = new RegisterClient({
+        home,
+        nodes,
+        timeoutMs: test.timeoutMs,
+        dial: (node, ms) => cluster.dial(node, ms),
+      });
+      return client.invoke({ f: DUMP, key: null, value: null, process: -1, time: 0 }).finally(() => client.close());
+    },
     replicas: replicas < nodes.length ? replicas : null,
   };
 }

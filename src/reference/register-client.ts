@@ -37,8 +37,7 @@ export class RegisterClient implements Client {
   }
 
   nodeFor(op: Invocation): string {
-    const { home, leader = this.#node, readFrom = leader } = this.#options;
-    if (op.f === "dump") return home;
+    const { leader = this.#node, readFrom = leader } = this.#options;
     return op.f === "read" ? readFrom : leader;
   }
 
@@ -48,7 +47,7 @@ export class RegisterClient implements Client {
     const done = await (connection?.usable === true
       ? this.#send(connection, node, op, operation)
       : this.#connectAndSend(node, op, operation));
-    if (this.#options.switchesNodes === true && op.f !== "dump" && this.#isUnreachable(node, done)) this.#switchNode();
+    if (this.#options.switchesNodes === true && this.#isUnreachable(node, done)) this.#switchNode();
     return done;
   }
 
@@ -126,7 +125,7 @@ export class RegisterClient implements Client {
       };
     }
     if (op.f === "read" && answer.context !== undefined) this.#contexts.set(op.key ?? "", answer.context);
-    const value = op.f === "read" || op.f === "dump" ? answer.value : op.value;
+    const value = op.f === "write" || op.f === "cas" ? op.value : answer.value;
     return answer.siblings === undefined
       ? { type: "ok", value, node }
       : { type: "ok", value, node, siblings: answer.siblings };

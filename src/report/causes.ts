@@ -148,7 +148,7 @@ export const isEffective = (fault: RecordedFault): boolean =>
 /** Whether the fault ended the process of this node. */
 export function hasStopped(fault: RecordedFault, node: string | null): boolean {
   const kind = FAULT_KINDS.find((one) => one === fault.kind);
-  const isDown = kind !== undefined && definitionOf(kind).halts === "down";
+  const isDown = kind !== undefined && definitionOf(kind).stopsNodes === true;
   return isDown && isEffective(fault) && node !== null && listNodes(fault).includes(node);
 }
 

@@ -19,7 +19,9 @@ export const describeNemesis = (config: RunConfig): string => {
   const names = faults.map((f) =>
     f === "partition" && partitions.length > 0 ? `partition (${partitions.join(", ")})` : f,
   );
-  return `${formatList(names)}, one of a kind about every ${formatDuration(intervalMs)}`;
+  return (
+    formatList(names) + (intervalMs === undefined ? "" : `, one of a kind about every ${formatDuration(intervalMs)}`)
+  );
 };
 
 /** What a verdict is about. */

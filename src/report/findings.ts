@@ -143,6 +143,18 @@ const consistency = z.object({
 const disagreement = z.object({ key: z.string(), values: z.record(z.string(), z.array(json).nullable()) });
 
 const convergence = z.object({
+  comparisons: z
+    .array(
+      z.object({
+        at: index,
+        agreement: z.enum(["valid", "unknown", "invalid"]),
+        lost: z.number().nullable(),
+        older: z.number(),
+      }),
+    )
+    .exactOptional(),
+  at: index.exactOptional(),
+  source: z.enum(["dump", "reads"]).exactOptional(),
   agreed: z.boolean(),
   timeToAgreeMs: z.number().nullable(),
   differedForMs: z.number().exactOptional(),

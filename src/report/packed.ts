@@ -80,11 +80,9 @@ export const NO_COMPLETION = 0xffff_ffff;
 /** Longer texts are truncated. */
 const TEXT_MAX = { f: 30, key: 80, node: 40, what: 120, error: 160 } as const;
 
-/** Leaves out dumps. */
 export const packOperations = (history: History): PackedOperations => {
   const { result, isWrite, isRejected, unsent } = classifyOperations(history);
-  const rows = history.operations.flatMap(({ f }, row) => (f === "dump" ? [] : row));
-  const operations = rows.map((row) => history.operations[row]!);
+  const { operations } = history;
   const size = operations.length;
   let last = 0;
   for (const op of operations) last = Math.max(last, op.invokedTime, op.completedTime ?? 0);
@@ -113,7 +111,7 @@ export const packOperations = (history: History): PackedOperations => {
     unsentWrites: (_, __, row) => unsent?.write[row] ?? 0,
   };
   const planes = COLUMNS.map((name) =>
-    planesOf(Uint32Array.from(operations, (op, i) => columns[name](op, operations[i - 1], rows[i]!))),
+    planesOf(Uint32Array.from(operations, (op, i) => columns[name](op, operations[i - 1], i))),
   );
   const encoded = texts.map((each) => each.bytes());
   return {

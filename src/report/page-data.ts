@@ -38,8 +38,8 @@ export const buildPageContent = async (input: ReportInput): Promise<PageContent>
   const { config, history, verdict, title } = input;
   const details = readCheckerDetails(verdict);
   const recorded = collectFaults(history);
-  const operations = history.operations.filter(({ f }) => f !== "dump");
-  const end = endOfHistory({ ...history, operations });
+  const { operations } = history;
+  const end = endOfHistory(history);
   const packed = packOperations(history);
   const performance = measurePerformance(history);
   const { bytes: _, ...head } = packed;
@@ -225,6 +225,7 @@ const CHECK_NAMES: { readonly [checker: string]: string } = {
   fresh: "Stale reads",
   converges: "Convergence",
   intact: "Keys and values",
+  robust: "Unusual keys and values",
   durable: "Durability",
   recovered: "Recovery",
   "not-vacuous": "Faults took effect",
@@ -316,7 +317,7 @@ const summarize = (input: ReportInput, context: SummaryContext): Summary => {
   const undecided = required.filter(({ status }) => status === "unknown");
   const missing = undecided.filter(isEvidence);
   if (missing.length > 0) {
-    const reason = missing.map(({ because }) => because.replace(/^Inconclusive: /, "").replace(/\.$/, "")).join("; ");
+    const reason = missing.map(({ because }) => because.replace(/\.$/, "")).join("; ");
     const hasWeakFault = context.recorded.some((fault) => tookEffect(fault) === false);
     const isOnlyFaults = missing.every(({ checker }) => checker === "not-vacuous");
     return {

@@ -7,6 +7,7 @@ type Words = readonly [title: string, definition: string];
 const PATTERNS = new Map<string, Words>(
   Object.entries<Words>({
     "changed data": ["data came back changed", "the database accepts a key or value, and returns another"],
+    "harmful data": ["a key or value broke a node", "a client can end a node or stop all writes with one request"],
     "lost write": ["acknowledged writes were lost", "a write that the database confirmed is gone"],
     "diverged replicas": [
       "the replicas never agreed again",
@@ -131,6 +132,7 @@ const PATTERNS = new Map<string, Words>(
 const OF_CHECKER = new Map(
   Object.entries({
     intact: "changed data",
+    robust: "harmful data",
     fresh: "stale read",
     durable: "lost write",
     converges: "diverged replicas",

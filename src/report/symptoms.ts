@@ -380,21 +380,29 @@ const COMMON_MAX = 16;
 function listDivergence(misses: readonly Miss[], { history, details: { converges } }: Evidence): readonly Candidate[] {
   if (converges === null) return [];
   const { disagreements, disagreementCount, phantoms, finalState } = converges;
-  const wait = readRunRecord(history)?.wait ?? null;
+  const wait = readRunRecord(history)?.waits.find(({ index }) => index === converges.at) ?? null;
+  const trial = listTrials(history).findLast(({ from }) => from < (wait?.index ?? Infinity));
+  const isLast = trial === undefined || trial.to === Infinity;
+  const end = isLast ? history.events : trial.to;
   const locateKey = (key: string, describe: (replicas: Replicas) => Sentence, why: Sentence): Occurrence => {
     const replicas = listReplicas([...disagreements, ...finalState].find((each) => each.key === key)?.values ?? {});
     const show = (): Example => ({
       what: describe(replicas),
       why,
       operations: [],
-      time: endOfHistory({ ...history, operations: history.operations.filter(({ f }) => f !== "dump") }),
+      time: isLast || wait === null ? endOfHistory(history) : wait.time,
       picture: { kind: "replicas", replicas },
     });
     const isOdd = (node: string | null): boolean => replicas.some((one) => one.node === node && one.differs);
-    const miss = misses.findLast(({ read, caughtUp }) => read.key === key && caughtUp === null && isOdd(read.node));
+    const miss = misses.findLast(
+      ({ read, caughtUp }) =>
+        read.key === key && read.invoked < end && (caughtUp === null || !isLast) && isOdd(read.node),
+    );
     if (miss !== undefined) return { ...locateMiss(miss), miss: undefined, count: 1, show };
-    const last = history.operations.findLast((op) => op.key === key && op.f !== "read" && op.type !== "fail");
-    return { from: 0, to: history.events, at: last?.invoked ?? null, nodes: [], key, count: 1, show };
+    const last = history.operations.findLast(
+      (op) => op.key === key && op.invoked < end && op.f !== "read" && op.type !== "fail",
+    );
+    return { from: 0, to: end, at: last?.invoked ?? (isLast ? null : end - 1), nodes: [], key, count: 1, show };
   };
   const diverged = disagreements.map(({ key }) =>
     locateKey(
@@ -402,7 +410,7 @@ function listDivergence(misses: readonly Miss[], { history, details: { converges
       (replicas) => [
         "The replicas still disagree on ",
         keyPhrase(key),
-        " at the end of the run: ",
+        isLast ? " at the end of the run: " : ` after the trial "${trial.name}": `,
         ...describeValues(replicas),
         ".",
       ],
@@ -489,7 +497,7 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
     findPattern(checker) ??
     (checker === "consistency"
       ? `not ${nameViolatedProperty(verdict).split(", ")[0]}`
-      : /[<>=]|^converges within /.test(checker)
+      : verdict.role === "limit"
         ? `the limit "${checker}" was missed`
         : `the check "${checker}" failed`);
   const show = (): Example =>
@@ -502,8 +510,12 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
   const record = readRunRecord(history);
   // Without an operation, the data came back changed before the first trial.
   const changedAt = shown[0]?.invoked ?? (record?.trials[0]?.from ?? 0) + 1;
-  const at = checker === "recovered" ? (record?.unrecovered?.index ?? null) : checker === "intact" ? changedAt : null;
-  const to = checker === "intact" && (record?.changed ?? []).length > 0 ? 0 : (at ?? history.events);
-  const scene = isLocated ? locate(shown) : { ...locate([]), from: 0, to, at };
+  const broken = verdict.heldForTrials === undefined ? undefined : record?.trials[verdict.heldForTrials];
+  const brokenAt = broken === undefined ? null : Math.min(broken.to, history.events) - 1;
+  const at =
+    checker === "recovered" ? (record?.unrecovered?.index ?? null) : checker === "intact" ? changedAt : brokenAt;
+  const isBeforeRun = checker === "robust" || (checker === "intact" && (record?.changed ?? []).length > 0);
+  const to = isBeforeRun ? 0 : (at ?? history.events);
+  const scene = isLocated ? locate(shown) : { ...locate([]), from: broken?.from ?? 0, to, at };
   return { checker, pattern, isRequired: true, isComplete: false, occurrences: [{ ...scene, key, show }] };
 }

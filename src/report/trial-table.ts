@@ -1,11 +1,12 @@
 /** The table with which a result opens: a row for each trial, and a column for each property. */
 
 import { formatNumber } from "../../checker/base/text.js";
-import { isEvidence, nameProperty } from "../../checker/judge.js";
+import { nameProperty } from "../../checker/judge.js";
 import { OPERATION_KINDS } from "../../checker/run/performance-details.js";
-import { readRunRecord } from "../../checker/run/run-record.js";
+import type { ComparisonResult } from "../../checker/run/convergence-details.js";
+import { readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { summarizeFaults } from "../../checker/run/vacuity.js";
-import type { Validity } from "../../checker/verdict.js";
+import { type Validity, type Verdict, worstValidity } from "../../checker/verdict.js";
 import { formatDuration } from "./chart/format.js";
 import type { Evidence } from "./symptoms.js";
 import type { PlacedSymptom } from "./violations.js";
@@ -21,88 +22,140 @@ export interface TrialTable {
   }[];
 }
 
+const FRESH = "fresh reads";
+const KEPT = "writes kept";
+const AGREEMENT = "replicas agree";
+
 const COLUMN_OF_PATTERN: { readonly [pattern: string]: string } = {
-  "stale read": "fresh reads",
-  "stale cas": "fresh reads",
-  "lost write": "writes kept",
+  "stale read": FRESH,
+  "stale cas": FRESH,
+  "lost write": KEPT,
 };
 
 const COLUMN_OF_CHECKER: { readonly [checker: string]: string } = {
-  fresh: "fresh reads",
-  durable: "writes kept",
-  converges: "replicas agree",
+  fresh: FRESH,
+  durable: KEPT,
+  converges: AGREEMENT,
   survived: "nodes survive",
   recovered: "recovers",
 };
 
+interface Column {
+  readonly name: string;
+  /** The checker that decides it for the whole run, if one does. */
+  readonly verdict?: Verdict<unknown>;
+  readonly status: Validity;
+  readonly isRequired: boolean;
+}
+
+type Cell = TrialTable["rows"][number]["cells"][number];
+
+const YES: Cell = { text: "yes", status: "valid" };
+const NO: Cell = { text: "no", status: "invalid" };
+const UNDECIDED: Cell = { text: "?", status: "unknown" };
+
 /** `isAtFollowers`: whether only followers showed these occurrences. Null if kvtest did not record the history. */
 export function tabulateTrials(
   symptoms: readonly PlacedSymptom[],
-  { history, verdict, details }: Evidence,
+  evidence: Evidence,
   isAtFollowers: (occurrences: PlacedSymptom["occurrences"]) => boolean,
 ): TrialTable | null {
+  const { history, details } = evidence;
   const trials = readRunRecord(history)?.trials.filter(({ name }) => name !== "") ?? [];
   if (trials.length === 0) return null;
-  const { verdicts, claims, lostWrites } = verdict;
-  const find = (checker: string) => verdicts.find((one) => one.checker === checker);
-  const nameColumn = (checker: string): string => COLUMN_OF_CHECKER[checker] ?? nameProperty(find(checker)!);
-  const columnOf = ({ pattern, checker }: PlacedSymptom): string =>
-    (checker === "isolation" ? undefined : COLUMN_OF_PATTERN[pattern]) ?? nameColumn(checker);
-  const isLinear = claims.includes("linearizable") && find("fresh") !== undefined;
-  /** By name: the status in the whole run, and whether the verdict depends on it. */
-  const columns = new Map<string, readonly [Validity, boolean]>();
-  for (const { checker, status } of verdicts) {
-    const isRequired = claims.includes(checker) || (checker === "fresh" && isLinear);
-    const isShown = ["fresh", "converges"].includes(checker) && status !== "unknown";
-    const isOwn = isRequired && !isEvidence({ checker }) && checker !== "intact" && !checker.includes(" ");
-    // Where reads are fresh, this column would say the same.
-    if (checker === "linearizable" && isLinear && status !== "unknown") continue;
-    if (isShown || isOwn) columns.set(nameColumn(checker), [status, isRequired]);
-    if (checker === "fresh" && lostWrites !== null)
-      columns.set("writes kept", [
-        lostWrites.count === 0 ? "valid" : "invalid",
-        isLinear || claims.includes("durable"),
-      ]);
-  }
   // Each shape is reported once, so a column for changed data could not say where it holds.
   const located = symptoms.filter(
     ({ checker, occurrences }) => checker !== "intact" && occurrences.some(({ trial }) => trial !== null),
   );
-  for (const symptom of located)
-    columns.set(columnOf(symptom), ["invalid", symptom.isRequired || columns.get(columnOf(symptom))?.[1] === true]);
+  const columns = listColumns(located, evidence);
   const facts = summarizeFaults(history, []);
   const rows = [...new Set(trials.map(({ name }) => name))].map((name) => {
-    const own = facts.filter(({ index }) =>
-      trials.some((one) => one.name === name && one.from < index && index < one.to),
-    );
-    const cells = [...columns].map(([column, [status]]) => {
-      const all = located.filter((symptom) => [columnOf(symptom), symptom.checker].includes(column));
+    const runs = trials.filter((trial) => trial.name === name);
+    const isWithin = (index: number): boolean => runs.some(({ from, to }) => from < index && index < to);
+    const compared = details.converges?.comparisons?.filter(({ at }) => isWithin(at)) ?? [];
+    const judgeCell = ({ name: column, status, verdict }: Column): Cell => {
+      if (column === AGREEMENT && compared.length > 0) return judgeAgreement(compared);
+      const all = located.filter((symptom) => [nameColumnOf(symptom, evidence), symptom.checker].includes(column));
+      if (column === KEPT && all.length === 0 && compared.length > 0) return judgeLosses(compared);
       const here = all.flatMap(({ occurrences }) => occurrences.filter(({ trial }) => trial?.name === name));
-      if (here.length > 0) {
-        const isLoss = column === "writes kept";
-        const text = isLoss
-          ? `${formatNumber(here.length)} lost`
-          : column === "fresh reads" && isAtFollowers(here)
-            ? "not at followers"
-            : "no";
-        return { text, status: "invalid" as const };
-      }
-      const holds = status === "valid" || (all.length > 0 && all.every(({ isComplete }) => isComplete));
-      return holds ? { text: "yes", status: "valid" as const } : { text: "?", status: "unknown" as const };
-    });
+      if (here.length > 0 && column === KEPT) return countLosses(here.length);
+      if (here.length > 0) return column === FRESH && isAtFollowers(here) ? { ...NO, text: "not at followers" } : NO;
+      const isEarlier = runs.every((trial) => trials.indexOf(trial) < (verdict?.heldForTrials ?? 0));
+      if (status === "valid" || isEarlier || (all.length > 0 && all.every(({ isComplete }) => isComplete))) return YES;
+      return column === KEPT && compared.length > 0 ? judgeLosses(compared) : UNDECIDED;
+    };
     const outages = OPERATION_KINDS.map((kind) => {
       const known = (details.statistics?.[kind]?.trials ?? []).flatMap((one) =>
         one.name === name ? (one.longestOutageMs ?? []) : [],
       );
       return known.length === 0 ? "-" : formatDuration(Math.max(...known));
     });
+    const own = facts.filter(({ index }) => isWithin(index));
+    const hasNoEffect = own.length > 0 && own.every(({ effective }) => effective === false);
+    const remarks = [...new Set(runs.flatMap(describeCast)), ...(hasNoEffect ? ["no effect"] : [])];
     return {
-      trial: own.length > 0 && own.every(({ effective }) => effective === false) ? `${name} (no effect)` : name,
-      cells,
+      trial: remarks.length === 0 ? name : `${name} (${remarks.join(", ")})`,
+      cells: columns.map(judgeCell),
       outage: outages.every((text) => text === "-") ? "" : outages.join(", "),
     };
   });
-  return { columns: [...columns].map(([name, [, isRequired]]) => ({ name, isRequired })), rows };
+  // A node may pass a read on to another, so equal answers do not show that their own copies are equal.
+  const rename = (name: string): string =>
+    name === AGREEMENT && details.converges?.source === "reads" ? "reads agree" : name;
+  return { columns: columns.map(({ name, isRequired }) => ({ name: rename(name), isRequired })), rows };
+}
+
+/** Such as `n2` or `leader n2`. */
+function describeCast({ cast }: RecordedTrial): readonly string[] {
+  if (cast === undefined) return [];
+  const { node, role, isConfirmed } = cast;
+  return [!isConfirmed ? "no leader was found" : role === undefined ? node : `${role} ${node}`];
+}
+
+const countLosses = (count: number): Cell => ({ text: `${formatNumber(count)} lost`, status: "invalid" });
+
+function judgeAgreement(compared: readonly ComparisonResult[]): Cell {
+  const status = worstValidity(compared.map(({ agreement }) => ({ status: agreement })));
+  return { valid: YES, unknown: UNDECIDED, invalid: NO }[status];
+}
+
+function judgeLosses(compared: readonly ComparisonResult[]): Cell {
+  const count = compared.reduce((sum, { lost }) => sum + (lost ?? 0), 0);
+  if (count > 0) return countLosses(count);
+  return compared.every(({ lost, older }) => lost === 0 && older === 0) ? YES : UNDECIDED;
+}
+
+function nameColumn(checker: string, { verdict: { verdicts } }: Evidence): string {
+  return COLUMN_OF_CHECKER[checker] ?? nameProperty(verdicts.find((one) => one.checker === checker)!);
+}
+
+const nameColumnOf = ({ pattern, checker }: PlacedSymptom, evidence: Evidence): string =>
+  (checker === "isolation" ? undefined : COLUMN_OF_PATTERN[pattern]) ?? nameColumn(checker, evidence);
+
+/** The required properties, those that were measured anyway, and those that some trial violated. */
+function listColumns(located: readonly PlacedSymptom[], evidence: Evidence): readonly Column[] {
+  const { verdicts, claims, lostWrites } = evidence.verdict;
+  const isLinear = claims.includes("linearizable") && verdicts.some(({ checker }) => checker === "fresh");
+  const columns = new Map<string, Column>();
+  const add = (column: Column): void => void columns.set(column.name, { ...columns.get(column.name), ...column });
+  for (const verdict of verdicts) {
+    const { checker, status, role } = verdict;
+    const isRequired = claims.includes(checker) || (checker === "fresh" && isLinear);
+    const isShown = ["fresh", "converges"].includes(checker) && status !== "unknown";
+    const isOwn = isRequired && role === undefined && checker !== "intact" && checker !== "robust";
+    // Where reads are fresh, this column would say the same.
+    if (checker === "linearizable" && isLinear && status !== "unknown") continue;
+    if (checker === "converges" && lostWrites !== null) {
+      const isKeptRequired = isLinear || claims.includes("durable");
+      add({ name: KEPT, status: lostWrites.count === 0 ? "valid" : "invalid", isRequired: isKeptRequired });
+    }
+    if (isShown || isOwn) add({ name: nameColumn(checker, evidence), verdict, status, isRequired });
+  }
+  for (const symptom of located) {
+    const name = nameColumnOf(symptom, evidence);
+    add({ name, status: "invalid", isRequired: symptom.isRequired || columns.get(name)?.isRequired === true });
+  }
+  return [...columns.values()];
 }
 
 /** The heading and the rows as text. */

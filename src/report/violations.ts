@@ -13,7 +13,7 @@ import { nameViolatedProperty } from "../../checker/judge.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
 import { findLeaders } from "../../checker/run/leaders.js";
 import { listTrials, type RecordedTrial, readRunRecord } from "../../checker/run/run-record.js";
-import { finishSentence, joinSentences, nodePhrase, type Sentence } from "../../checker/sentence.js";
+import { joinSentences, nodePhrase, type Sentence } from "../../checker/sentence.js";
 import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
 import type { Miss } from "../../checker/staleness/misses.js";
 import {
@@ -127,7 +127,7 @@ function place(occurrence: Occurrence, context: Context): Placed {
   const causes = findCauses(occurrence, context);
   const at = causes.at(-1)?.fault.begin.index ?? occurrence.at;
   const trial = at === null ? null : (listTrials(context.history).findLast(({ from }) => from < at) ?? null);
-  // Transactions are not read back after each trial. If faults of several lie in between, none of these trials is to blame.
+  // A read-back only samples older keys. If faults of several trials lie between a write and its loss, none of them is to blame.
   const isOpen = occurrence.key === null && (causes[0]?.fault.begin.index ?? Infinity) < (trial?.from ?? 0);
   return { ...occurrence, causes, ...(isOpen ? { at: null, trial: null } : { trial }) };
 }
@@ -213,7 +213,6 @@ function describeDefect({ symptom, effects }: Defect, context: Context): Illustr
   const leaders = symptom.pattern === "stale read" && miss !== undefined ? findTwoLeaders(miss, context) : [];
   const pattern = leaders.length > 0 ? "split brain" : symptom.pattern;
   const { title, definition } = explainPattern(pattern);
-  const refuted = verdict.verdicts.find((one) => one.checker === checker);
   const [level] = verdict.verdicts.filter(
     (one) =>
       ["linearizable", "isolation"].includes(one.checker) &&
@@ -257,7 +256,6 @@ function describeDefect({ symptom, effects }: Defect, context: Context): Illustr
       delivery !== null && (delivery.fault !== null || miss?.fate === "kept" || causes.length === 0)
         ? describeDelivery(delivery, miss!.write)
         : describeCauses(causes),
-      refuted?.suspicion === undefined ? [] : finishSentence([refuted.suspicion.because]),
     ),
     observed: miss === undefined ? null : toAccess(miss.read, valueRead(miss.read)),
     missed: miss === undefined ? null : toAccess(miss.write, valueWritten(miss.write)),
@@ -376,7 +374,7 @@ function locateReads({ pattern, occurrences }: PlacedSymptom, history: History) 
 function findTwoLeaders({ read, write }: Miss, { config, history, faults }: Context): Sentence {
   const isLed = config?.database.onlyLeaderAnswers === true;
   if (!isLed || read.node === null || write.node === null || read.node === write.node) return [];
-  const answers = history.operations.filter(({ type, f }) => type === "ok" && f !== "dump");
+  const answers = history.operations.filter(({ type }) => type === "ok");
   const before = answers.find((op) => op.node === read.node && endOf(op) < write.invoked);
   const after = answers.find((op) => op.node === write.node && op.invoked > endOf(read));
   if (before === undefined || after === undefined) return [];

@@ -72,7 +72,7 @@ export function refusal(
 
 /** No model supports all operations of the history. */
 export function refuseOperations(path: string, history: History): UsageError {
-  const names = columnsOf(history).names.filter((name) => name !== "dump");
+  const { names } = columnsOf(history);
   const models = Object.entries(MODEL_OPERATIONS).map(
     ([model, known]) => `  ${model}: ${Object.keys(known).join(", ")}`,
   );

@@ -127,9 +127,9 @@ function stepsOf(text: string | undefined, problems: string[]): number | null {
 
 async function runFrom(dir: string, problems: string[], warn: Warn): Promise<CheckedRun | null> {
   // Loaded on demand, because validating a configuration takes longer to load than checking most histories.
-  const { findHistory, readConfig, readFaultSchedule } = await import("./run-directory.js");
+  const { findHistory, readConfig, readTrials } = await import("./run-directory.js");
   const config = readConfig(dir);
-  const schedule = config.ok ? readFaultSchedule(dir, config.value) : config;
+  const schedule = config.ok ? readTrials(dir, config.value) : config;
   const wrong = [schedule, findHistory(dir)].flatMap((read) => (read.ok ? [] : read.problems));
   problems.push(...wrong.map((problem) => `${dir} is not a run's folder: ${problem}`));
   if (!config.ok || !schedule.ok || wrong.length > 0) return null;

@@ -112,7 +112,6 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
           convergesIfReadable: expected === null,
           latestWriteWins: run.config.database.latestWriteWins,
           unpromised: expected === null ? run.config.unpromised : undefined,
-          trustClient: run.config.database.hasOwnClient,
           availability: run.config.database.availability,
         };
   const { history, verdict, notes } = checkHistory(read, {

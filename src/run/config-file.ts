@@ -1,9 +1,10 @@
 /**
- * Validates `config.json`. Run directories are shared and edited, so every field is checked: names of nodes become names of
+ * Validates `config.json` and `faults.json`. Run directories are shared and edited, so every field is checked: names of nodes become names of
  * folders, and numbers have the limits of the flags that set them.
  */
 
 import * as z from "zod";
+import { isObject } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { parseConsistencyName } from "../../checker/consistency/models.js";
 import { levelProblems } from "../../checker/isolation/levels.js";
@@ -12,7 +13,7 @@ import { DELIVERIES } from "../../checker/workload/total-queue.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
-import { TIMINGS, TRIGGERS, TARGETS } from "../../nemesis/schedule/schedule-options.js";
+import { describeTimedFault, validate } from "../../nemesis/schedule/validate-schedule.js";
 import { CLIENTS, NODE_NAME } from "../../nemesis/system.js";
 import type { DatacenterConfig } from "../core/datacenters.js";
 import type { FieldsOf } from "../core/fields-of.js";
@@ -24,9 +25,9 @@ import {
   type NemesisConfig,
   type ParseResult,
   type RunConfig,
-  type Trial,
   type WorkloadInfo,
 } from "../core/test-spec.js";
+import { listRoles, type Step, type Trial } from "../core/trial.js";
 
 const DAY_MS = 86_400_000;
 
@@ -62,7 +63,6 @@ const database = z.strictObject({
   logs: z.enum(["failures", "end", "none"]),
   messages: z.literal("maelstrom").exactOptional(),
   availability: z.number().min(0).max(1).exactOptional(),
-  hasOwnClient: z.boolean(),
   keyPrefix: z.string().exactOptional(),
   weakSettings: z
     .array(z.strictObject({ option: text, reason: text }))
@@ -150,18 +150,14 @@ const runConfig = z.strictObject({
     faults: z.array(nodeName).readonly(),
     own: z.array(nodeName).readonly().exactOptional(),
     partitions: z.array(z.enum(PARTITION_SHAPES)).readonly(),
-    intervalMs: z.number().positive().max(DAY_MS),
+    intervalMs: z.number().positive().max(DAY_MS).exactOptional(),
+    random: z.literal(true).exactOptional(),
+    omitted: z.array(z.strictObject({ what: text, why: text })).exactOptional(),
     trials: words.exactOptional(),
+    selectedFrom: z.array(nodeName).readonly().exactOptional(),
     optional: z.array(nodeName).readonly().exactOptional(),
-    lengthMs: z
-      .tuple([z.number().min(1), z.number().min(1)])
-      .readonly()
-      .exactOptional(),
-    timing: z.enum(TIMINGS).exactOptional(),
-    target: z.enum(TARGETS).exactOptional(),
     leaseMs: z.number().positive().max(DAY_MS).exactOptional(),
     between: z.tuple([text, text]).readonly().exactOptional(),
-    after: z.enum(TRIGGERS).exactOptional(),
     params: faultParams.exactOptional(),
     script: text.exactOptional(),
   } satisfies FieldsOf<NemesisConfig>),
@@ -177,30 +173,44 @@ const runConfig = z.strictObject({
   suite: z.strictObject({ file: text, test: text }).exactOptional(),
 } satisfies FieldsOf<RunConfig>);
 
-/** What `faults.json` has besides the faults. */
-export const describeTrials = (nodes: readonly string[]) =>
-  z.object({
-    trials: z
-      .array(
-        z.strictObject({
-          name: text,
-          atMs: z.number().min(0).max(DAY_MS),
-          leader: z.enum(nodes).exactOptional(),
-          writes: z.int().positive().exactOptional(),
-          until: z.union([z.int().positive(), z.literal("failover")]).exactOptional(),
-          isHurried: z.literal(true).exactOptional(),
-          timeoutMs: z.number().positive().max(600_000).exactOptional(),
-          patient: z.array(z.int().nonnegative()).exactOptional(),
-          load: z.enum(["max", "fill"]).exactOptional(),
-        } satisfies FieldsOf<Trial>),
-      )
-      .refine(
-        (all) => all[0]?.atMs === 0 && all.every(({ atMs }, i) => i === 0 || atMs > all[i - 1]!.atMs),
-        "expected ascending times from 0",
-      )
-      .exactOptional(),
-    untested: z.array(z.strictObject({ what: text, why: text })).exactOptional(),
-  });
+const NUMBER = "a positive number";
+
+/** `names`: the nodes or the roles that its faults may name. */
+function describeTrial(names: readonly string[]) {
+  const step = z.strictObject({
+    faults: z.array(
+      describeTimedFault(names).refine((fault) => fault.id !== undefined, "a fault needs an id"),
+    ) as z.ZodType<Step["faults"]>,
+    forMs: z.number(NUMBER).positive(NUMBER).max(DAY_MS, "at most a day"),
+    until: z.union([z.int().positive(NUMBER), z.literal("failover")], `${NUMBER} or "failover"`).exactOptional(),
+    timeoutMs: z.number(NUMBER).positive(NUMBER).max(600_000, "at most ten minutes").exactOptional(),
+    waitingClients: z.array(z.int("a client"), "a list of clients").exactOptional(),
+  } satisfies FieldsOf<Step>);
+  return z.strictObject(
+    {
+      name: z.string("a name").max(10_000, "a short name"),
+      steps: z.array(step, "a list of steps").min(1, "a list of steps"),
+      hasRoles: z.literal(true, "true").exactOptional(),
+      subject: z.string().max(100).exactOptional(),
+      warmUpWrites: z.int("a count").nonnegative("a count").exactOptional(),
+      load: z.enum(["max", "fill"], "max or fill").exactOptional(),
+    } satisfies FieldsOf<Trial>,
+    "a trial",
+  );
+}
+
+/** Validates the content of `faults.json`, whose trials may name only these nodes. */
+export function parseTrials(json: unknown, nodes: readonly string[]): ParseResult<readonly Trial[]> {
+  const list = isObject(json) ? json["trials"] : undefined;
+  if (!Array.isArray(list)) return { ok: false, problems: ["expected { trials: [...] }"] };
+  const ofRoles = describeTrial(listRoles(nodes.length));
+  const ofNodes = describeTrial(nodes);
+  const read = list.map((item: unknown, i) =>
+    validate<Trial>(isObject(item) && "hasRoles" in item ? ofRoles : ofNodes, item, ["trials", i]),
+  );
+  const problems = read.flatMap((one) => one.problems.map((problem) => problem.text));
+  return problems.length > 0 ? { ok: false, problems } : { ok: true, value: read.map(({ value }) => value!) };
+}
 
 export function parseConfigFile(text: string): ParseResult<RunConfig> {
   let json: unknown;

@@ -16,7 +16,7 @@ import { join, relative } from "node:path";
 import type { RecordedMessage } from "../core/message.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { hideInCommand, hideInJson } from "../core/secrets.js";
-import type { FaultSchedule, RunConfig } from "../core/test-spec.js";
+import type { RunConfig } from "../core/test-spec.js";
 import { requireNoInput } from "../core/inputs.js";
 import { RUN_FILES } from "./files.js";
 
@@ -30,12 +30,7 @@ export function formatRunId(startedAt: Date, parts: readonly string[]): string {
 }
 
 /** Creates `runs/<id>` with config.json and faults.json, and points `latest` to it. Appends -2, -3, ... to an ID in use. */
-export function createRun(
-  out: string,
-  config: Omit<RunConfig, "id">,
-  id: string,
-  schedule: FaultSchedule,
-): { dir: string; config: RunConfig } {
+export function createRun(out: string, config: Omit<RunConfig, "id">, id: string): { dir: string; config: RunConfig } {
   mkdirSync(out, { recursive: true });
   for (let n = 1; ; n++) {
     const unique = n === 1 ? id : `${id}-${n}`;
@@ -53,7 +48,7 @@ export function createRun(
     try {
       // Apart from the command and the settings, which are hidden already, they have only what kvtest has chosen.
       writeFileAtomically(join(dir, RUN_FILES.config), formatJson(full));
-      writeFileAtomically(join(dir, RUN_FILES.faults), formatJson(schedule));
+      writeFileAtomically(join(dir, RUN_FILES.faults), formatJson({ trials: [] }));
     } catch (error) {
       rmSync(dir, { recursive: true, force: true });
       throw error;

@@ -7,6 +7,7 @@
 
 import { closeSync, ftruncateSync, openSync, writeSync } from "node:fs";
 import type { HistoryEvent, Json, OpEvent } from "../../checker/history/event.js";
+import { isDump } from "../../checker/history/operation.js";
 import { lineOf } from "../../checker/history/write.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import type { Invocation } from "../workload/generator.js";
@@ -36,7 +37,7 @@ export class HistoryWriter {
   /** null: events are only passed to the listener. */
   readonly #fd: number | null;
   readonly #time: Time;
-  readonly #startMs: number;
+  #startMs: number;
   readonly #listeners: ((event: HistoryEvent) => void)[];
   readonly #onFailure: (() => void) | null;
   readonly counts: EventCounts = { ok: 0, fail: 0, info: 0, invoke: 0 };
@@ -64,7 +65,12 @@ export class HistoryWriter {
     this.#startMs = time.nowMs();
   }
 
-  /** Time since the writer was created, ns. */
+  /** The history begins now. Only before its first event. */
+  startClock(): void {
+    this.#startMs = this.#time.nowMs();
+  }
+
+  /** The time since the history began, ns. */
   now(): number {
     return Math.round((this.#time.nowMs() - this.#startMs) * 1e6);
   }
@@ -82,7 +88,7 @@ export class HistoryWriter {
     if (this.#retired.has(op.process))
       throw new Error(`process ${op.process} has ended with an unknown outcome and cannot invoke ${op.f}`);
     this.#open.set(op.process, op);
-    if (op.process > this.lastProcess) this.lastProcess = op.process;
+    if (op.process > this.lastProcess && !isDump(op)) this.lastProcess = op.process;
     const { process, f, key, value } = op;
     const event: OpEvent = {
       index: this.#index++,
@@ -173,7 +179,7 @@ export class HistoryWriter {
   #append(event: HistoryEvent): void {
     if (this.#closed) throw new Error("the history writer is closed");
     if (event.process !== "nemesis") this.counts[event.type]++;
-    else if (event.f !== "unsent") this.epoch++;
+    else if (event.f !== "unsent" && event.f !== "late") this.epoch++;
     if (this.#fd !== null) this.#write(`${formatLine(event)}\n`);
     for (const listener of this.#listeners) listener(event);
   }

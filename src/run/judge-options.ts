@@ -1,7 +1,7 @@
 /** Derives the options of the checkers from the configuration of a run. */
 
 import type { Checker, JudgeOptions } from "../../checker/judge.js";
-import { type TestSpec, isRegister } from "../core/test-spec.js";
+import type { TestSpec } from "../core/test-spec.js";
 import { createLimitChecker } from "./limits.js";
 
 export interface CheckOptions {
@@ -29,7 +29,6 @@ export function createJudgeOptions(
     allowVacuous,
     availability: config.database.availability,
     ...requiredModels(config),
-    trustClient: config.database.hasOwnClient,
     stepsMax,
     // The built-in checkers know nothing about the workload of a user. Limits are measured by checkers that nothing claims.
     informational: workload.check === null ? ["statistics"] : limits.length === 0 ? informational : undefined,
@@ -52,11 +51,9 @@ export const listRecordedCheckers = (
       },
   );
 
-/** The models that the claim "consistency" requires of registers, as an option that is absent for linearizability. */
+/** The models that the test requires, as an option that is absent for linearizability. */
 export function requiredModels({ workload }: Pick<TestSpec, "workload">): {
   readonly consistency?: readonly string[];
 } {
-  return isRegister(workload) && workload.check?.consistency !== undefined
-    ? { consistency: workload.check.consistency }
-    : {};
+  return workload.check?.consistency !== undefined ? { consistency: workload.check.consistency } : {};
 }

@@ -2,13 +2,11 @@
 
 import { join } from "node:path";
 import { errorMessage } from "../../checker/base/text.js";
-import { checkLinearizable } from "../../checker/check-linearizable.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
-import type { Verdict } from "../../checker/verdict.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunObserver } from "../core/observer.js";
 import { hideValues } from "../core/secrets.js";
-import { type RunConfig, isRegister } from "../core/test-spec.js";
+import type { RunConfig } from "../core/test-spec.js";
 import { describeSubject } from "../report/describe.js";
 import { addFindings } from "../report/finding.js";
 import { chooseMessageFormat } from "../report/message-format.js";
@@ -63,15 +61,7 @@ export async function judgeRun(
       ? new UnreadableFileError(`${file} ${text}`)
       : new Error(`${file} is invalid: ${text}`);
   }
-  const { stepsMax } = options;
-  const budget = stepsMax === undefined ? {} : { stepsMax };
-  const decided: { readonly [checker: string]: Verdict<unknown> } = isRegister(config.workload)
-    ? { linearizable: checkLinearizable(read.history, budget) }
-    : {};
-  const judged = judgeHistory(read.history, {
-    ...createJudgeOptions(config, options),
-    knownVerdicts: decided,
-  });
+  const judged = judgeHistory(read.history, createJudgeOptions(config, options));
   const input = { config, history: read.history, verdict: judged, title: config.id };
   const keptMessages = (
     options.messages === "all" || messages.length === 0

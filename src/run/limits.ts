@@ -33,6 +33,7 @@ export function createLimitChecker(text: string): Checker {
       const status = holds === null ? "unknown" : holds ? "valid" : "invalid";
       return {
         status,
+        role: "limit",
         because: holds === false ? `${explanation}, expected ${limit.text}` : explanation,
         details: { value },
       };

@@ -3,34 +3,26 @@
  * operations to which they belong.
  *
  * The links keep only the latest messages, and could drop those around an early violation before the run ends. So they are
- * also fetched shortly after the first violation. The final counterexample may be another one, but is usually close.
+ * also fetched when the first violation is found. The final counterexample may be another one, but is usually close.
  */
 
 import type { Links } from "../../nemesis/index.js";
 import type { LinkMessage } from "../../nemesis/network/message-log.js";
 import type { RecordedMessage } from "../core/message.js";
 
-const BEFORE_MS = 2000;
-const AFTER_MS = 500;
-
 export class MessageCapture {
   readonly #links: Pick<Links, "messages">;
-  #timer: NodeJS.Timeout | null = null;
   #kept: Promise<readonly LinkMessage[]> = Promise.resolve([]);
 
   constructor(links: Pick<Links, "messages">) {
     this.#links = links;
   }
 
-  /** Keeps the messages around the current time. */
+  /** Keeps the messages that the links have now. */
   keepRecent(): void {
-    if (this.#timer !== null) return;
-    const sinceMs = clockMs() - BEFORE_MS;
-    this.#timer = setTimeout(() => {
-      this.#kept = this.#links.messages(sinceMs);
-      // The error is handled in `all`.
-      this.#kept.catch(() => undefined);
-    }, AFTER_MS);
+    this.#kept = this.#links.messages();
+    // The error is handled in `all`.
+    this.#kept.catch(() => undefined);
   }
 
   /**
@@ -38,7 +30,6 @@ export class MessageCapture {
    * the history, ns.
    */
   async all(now: () => number): Promise<readonly RecordedMessage[]> {
-    if (this.#timer !== null) clearTimeout(this.#timer);
     const [early, late] = await Promise.all([this.#kept, this.#links.messages()]).catch(() => [[], []]);
     const firstMs = late[0]?.sentMs ?? Number.POSITIVE_INFINITY;
     const messages = [...early.filter(({ sentMs }) => sentMs < firstMs), ...late];

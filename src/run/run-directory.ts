@@ -9,14 +9,14 @@ import * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { RunVerdict } from "../../checker/judge.js";
-import { validateSchedule } from "../../nemesis/index.js";
 import type { RecordedMessage } from "../core/message.js";
-import type { FaultSchedule, RunConfig, ParseResult } from "../core/test-spec.js";
+import type { RunConfig, ParseResult } from "../core/test-spec.js";
+import type { Trial } from "../core/trial.js";
 import type { Subject } from "../report/describe.js";
 import type { Trace } from "../report/trace.js";
 import type { TrialTable } from "../report/trial-table.js";
 import type { Violation } from "../report/violations.js";
-import { describeTrials, parseConfigFile } from "./config-file.js";
+import { parseConfigFile, parseTrials } from "./config-file.js";
 import { recordRunAsInput, RUN_FILES } from "./files.js";
 
 /** Sizes that no run reaches. */
@@ -51,16 +51,9 @@ export function readConfig(dir: string): ParseResult<RunConfig> {
   return parse(dir, "config", parseConfigFile);
 }
 
-/** Reads the schedule. It may only name nodes of the configuration. */
-export function readFaultSchedule(dir: string, { nodes }: Pick<RunConfig, "nodes">): ParseResult<FaultSchedule> {
-  return parse(dir, "faults", (text) => {
-    const json: unknown = JSON.parse(text);
-    const schedule = validateSchedule(json, nodes);
-    if (!schedule.ok) return schedule;
-    const rest = describeTrials(nodes).safeParse(Array.isArray(json) ? {} : json);
-    if (rest.success) return { ok: true, value: { format: 1, faults: schedule.faults, ...rest.data } };
-    return { ok: false, problems: rest.error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`) };
-  });
+/** Reads the trials that the run has begun. They may only name nodes of the configuration. */
+export function readTrials(dir: string, { nodes }: Pick<RunConfig, "nodes">): ParseResult<readonly Trial[]> {
+  return parse(dir, "faults", (text) => parseTrials(JSON.parse(text), nodes));
 }
 
 /** Returns null when there is no valid verdict. `kvtest check` can create one from the history. */
@@ -158,7 +151,8 @@ const storedVerdict = z.object({
       because: z.string(),
       witness: z.array(z.int().nonnegative()),
       details: z.unknown(),
-      suspicion: z.object({ because: z.string(), operations: z.array(z.int().nonnegative()) }).exactOptional(),
+      heldForTrials: z.int().nonnegative().exactOptional(),
+      role: z.enum(["evidence", "limit"]).exactOptional(),
     }),
   ),
   lostWrites: z.object({ count: z.int().nonnegative(), possibly: z.int().nonnegative() }).nullable().default(null),

@@ -1,139 +1,128 @@
-/** Follows the events of a run, for the decisions of its trials and its final phase. The verdict uses the history instead. */
+/** Follows the events of a run, for the decisions of the run loop. The verdict uses the history instead. */
 
-import { canonical } from "../../checker/history/canonical.js";
-import { type HistoryEvent, isOpEvent, type Json, type OpEvent } from "../../checker/history/event.js";
-import type { RunPlan } from "../../checker/run/run-record.js";
+import { type HistoryEvent, isOpEvent, type Json, type OpEvent, type RunEvent } from "../../checker/history/event.js";
+import { isDump } from "../../checker/history/operation.js";
+import { type Baseline, parseExit } from "../../checker/run/run-record.js";
+import type { Service } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
+import { isRefusal } from "../core/outcome.js";
 import type { Workload } from "../workload/workload.js";
+import { Ledger } from "./ledger.js";
 
-/** The writes of one register that may be its last. */
-interface LatestWrites {
-  /** Index of the latest invocation of an acknowledged write. */
-  acknowledged: number;
-  /** Each write can take effect until `end`, an event index. */
-  candidates: { readonly value: Json; end: number }[];
+/** What became of the reads and the writes at each node, during some time. */
+class ServiceLog {
+  /** By node and kind: null if a request has succeeded, and otherwise the latest error. */
+  readonly #errors = new Map<string | null, { [kind in Service["kind"]]?: string | null }>();
+
+  add({ node, kind }: Service, error: string | null): void {
+    for (const place of [node, null]) {
+      const errors = this.#errors.get(place) ?? this.#errors.set(place, {}).get(place)!;
+      if (errors[kind] !== null) errors[kind] = error;
+      if (errors.operation !== null) errors.operation = error;
+    }
+  }
+
+  serves({ node, kind }: Service): boolean {
+    return this.#errors.get(node)?.[kind] === null;
+  }
+
+  /** Null: it was served, or not tried. */
+  findError({ node, kind }: Service): string | null {
+    return this.#errors.get(node)?.[kind] ?? null;
+  }
 }
-
-/** Each service is named by the sentence that says that it is missing. */
-export const WRITES = "no write succeeds";
-export const nameService = (node: string, what: "operation" | "read" | "write" = "operation"): string =>
-  `${node} serves no ${what}`;
-
-/** An answer, such as that a lock is taken. However often it comes, it does not show that the database is broken. */
-export const isRejection = (error = ""): boolean => /^(?:mismatch|conflict)/.test(error);
 
 export class RunTracker {
   /** All keys that were used, in the order of first use. */
   readonly keys = new Set<string>();
-  /** Those since it was last cleared. */
+  /** The keys that were used since the last read-back. */
   readonly recentKeys = new Set<string>();
+  /** What the replicas must hold. */
+  readonly ledger: Ledger;
   /** The numbers of successful operations, and of the writes among them. */
   readonly succeeded = { operations: 0, writes: 0 };
-  /** What was served at some time, and what became of the operations that were invoked after the last trial was reverted. */
-  readonly served = new Set<string>();
-  readonly sinceReverted = new Map<string, { readonly isServed: boolean; readonly error: string }>();
-  /** Whether a node has crashed or the database has not recovered, so that the run cannot pass whatever happens next. */
-  isDecided = false;
+  /** The probes of the baseline, and the operations that completed before the first fault. */
+  readonly beforeFaults = new ServiceLog();
+  /** The operations that were invoked after the faults of the latest trial were reverted. */
+  sinceReverted = new ServiceLog();
+  /** Only for workloads that ask whether the reads have converged. */
+  readonly writes = { acknowledged: [] as Json[], unknown: 0 };
   /** The longest time for which some fault was active, ms. */
   longestFaultMs = 0;
   /** Gets the invocation of each write that succeeded. */
   onWrite: ((invocation: OpEvent) => void) | null = null;
   onCompletion: ((event: OpEvent) => void) | null = null;
-  readonly #keysOf: (event: OpEvent) => readonly string[];
-  readonly #operations: RunPlan["operations"];
-  readonly #keepsWrites: boolean;
-  /** Only for workloads that ask whether the reads have converged. */
-  readonly writes = { acknowledged: [] as Json[], unknown: 0 };
+  readonly #workload: Workload;
+  /** The invocation of the open operation of each process. */
+  readonly #open = new Map<number, OpEvent>();
+  #hasFailed = false;
   #revertedAt = Number.POSITIVE_INFINITY;
   #activeFaults = 0;
-  #faultsSince = 0;
-  readonly #latest = new Map<string, LatestWrites>();
-  readonly #foundMissing = new Set<string>();
-  /** The open operation of each process. */
-  readonly #open = new Map<number, { readonly invocation: OpEvent; readonly write: { end: number } | null }>();
+  #faultsSince: number | null = null;
 
-  constructor({ keysOf = ({ key }) => (key === null ? [] : [key]), hasConverged }: Workload, { operations }: RunPlan) {
-    this.#keysOf = keysOf;
-    this.#keepsWrites = hasConverged !== undefined;
-    this.#operations = operations;
+  constructor(workload: Workload, baseline: Baseline) {
+    this.#workload = workload;
+    this.ledger = new Ledger(workload);
+    for (const service of baseline.services) this.beforeFaults.add(service, null);
+  }
+
+  /** Whether the history records a crash or a failed recovery. No further trial is run then, and no wait is long. */
+  get hasFailed(): boolean {
+    return this.#hasFailed;
   }
 
   add(event: HistoryEvent): void {
     if (isOpEvent(event)) {
-      if (event.f === "dump") return;
+      if (isDump(event)) return;
       if (event.type === "invoke") this.#invoke(event);
       else this.#complete(event);
-    } else if (event.phase === "run") {
-      if (event.f !== "reverted") return;
-      this.#revertedAt = event.index;
-      this.sinceReverted.clear();
-    } else {
-      if (event.phase === "begin" && this.#activeFaults++ === 0) this.#faultsSince = event.time;
-      if (event.phase === "end" && --this.#activeFaults === 0)
-        this.longestFaultMs = Math.max(this.longestFaultMs, (event.time - this.#faultsSince) / 1e6);
-    }
+    } else if (event.phase === "run") this.#note(event);
+    else if (event.phase === "begin") {
+      if (this.#activeFaults++ === 0) this.#faultsSince = event.time;
+    } else if (--this.#activeFaults === 0)
+      this.longestFaultMs = Math.max(this.longestFaultMs, (event.time - this.#faultsSince!) / 1e6);
   }
 
-  /** Whether the register has an acknowledged write, or this node has answered that it has none. */
-  isReadable(node: string, key: string): boolean {
-    return (this.#latest.get(key)?.acknowledged ?? -1) >= 0 || this.#foundMissing.has(`${node} ${key}`);
-  }
-
-  /** Whether registers with these values contain every acknowledged write, or one that may have replaced it. */
-  containsLatestWrites(valuesOf: (key: string) => readonly Json[]): boolean {
-    return [...this.#latest].every(([key, { acknowledged, candidates }]) => {
-      const held = new Set(valuesOf(key).map(canonical));
-      return acknowledged < 0 || candidates.some(({ value, end }) => end > acknowledged && held.has(canonical(value)));
-    });
+  #note({ f, index, value }: RunEvent): void {
+    if (f === "reverted") {
+      this.#revertedAt = index;
+      this.sinceReverted = new ServiceLog();
+    } else if (f === "exit") {
+      // A node that does not start during a fault gets another try after it.
+      const { state, allowed } = parseExit(value);
+      this.#hasFailed ||= allowed === null && (state === "running" || this.#revertedAt < index);
+    } else if (f === "trial") this.#revertedAt = Number.POSITIVE_INFINITY;
+    else this.#hasFailed ||= f === "unrecovered";
   }
 
   #invoke(invocation: OpEvent): void {
-    const { f, key, value, process } = invocation;
-    for (const used of this.#keysOf(invocation)) {
-      this.keys.add(used);
-      this.recentKeys.add(used);
+    const { keysOf = ({ key }) => (key === null ? [] : [key]) } = this.#workload;
+    this.#open.set(invocation.process, invocation);
+    for (const key of [...keysOf(invocation), ...this.ledger.invoke(invocation)]) {
+      this.keys.add(key);
+      this.recentKeys.add(key);
     }
-    if (key === null || (f !== "write" && f !== "cas")) {
-      this.#open.set(process, { invocation, write: null });
-      return;
-    }
-    const write = {
-      value: f === "cas" && Array.isArray(value) ? (value[1] as Json) : value,
-      end: Number.POSITIVE_INFINITY,
-    };
-    const latest = this.#latest.get(key) ?? { acknowledged: -1, candidates: [] };
-    latest.candidates.push(write);
-    this.#latest.set(key, latest);
-    this.#open.set(process, { invocation, write });
   }
 
   #complete(event: OpEvent): void {
-    const { invocation, write } = this.#open.get(event.process)!;
+    const { type, f, key, node = "", error = "" } = event;
+    const invocation = this.#open.get(event.process)!;
     this.#open.delete(event.process);
-    if (write !== null && event.type !== "info") {
-      write.end = event.type === "ok" ? event.index : -1;
-      const latest = this.#latest.get(event.key!)!;
-      if (event.type === "ok") latest.acknowledged = Math.max(latest.acknowledged, invocation.index);
-      // Most writes are replaced soon. Those with an unknown outcome never are.
-      if (latest.candidates.length % 32 === 0)
-        latest.candidates = latest.candidates.filter(({ end }) => end > latest.acknowledged);
-    }
-    const { writes } = effectsOf(event.f, invocation.value, this.#operations);
-    for (const service of [nameService(event.node ?? ""), writes ? WRITES : nameService(event.node ?? "", "read")]) {
-      if (event.type === "ok") this.served.add(service);
-      // A store that can no longer write may still find that a cas does not match, or that there is nothing to delete.
-      if (event.key !== null && ["cas", "write"].includes(event.f) && isRejection(event.error)) continue;
-      if (invocation.index > this.#revertedAt && this.sinceReverted.get(service)?.isServed !== true)
-        this.sinceReverted.set(service, { isServed: event.type === "ok", error: event.error ?? "" });
-    }
-    if (event.type === "ok") {
-      if (event.f === "read" && event.value === null) this.#foundMissing.add(`${event.node} ${event.key}`);
-      if (writes && this.#keepsWrites) this.writes.acknowledged.push(event.value);
+    this.ledger.complete(event);
+    const { writes } = effectsOf(f, invocation.value, this.#workload.operations);
+    const service: Service = { node, kind: writes ? "write" : "read" };
+    // A store that can no longer write may still find that a cas does not match, or that there is nothing to delete.
+    const saysNothing = key !== null && (f === "cas" || f === "write") && isRefusal(error);
+    if (invocation.index > this.#revertedAt && !saysNothing)
+      this.sinceReverted.add(service, type === "ok" ? null : error);
+    if (type === "ok") {
+      if (this.#faultsSince === null) this.beforeFaults.add(service, null);
+      if (writes && this.#workload.hasConverged !== undefined) this.writes.acknowledged.push(event.value);
       this.succeeded.operations++;
       this.succeeded.writes += Number(writes);
       if (writes) this.onWrite?.(invocation);
     }
-    if (event.type === "info") this.writes.unknown++;
+    if (type === "info") this.writes.unknown++;
     this.onCompletion?.(event);
   }
 }

@@ -2,10 +2,10 @@
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { errorMessage } from "../../checker/base/text.js";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
-import { OnlineRegister, type Violation } from "../../checker/linearizability/online.js";
 import { finishSentence, sentenceText } from "../../checker/sentence.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { UndoJournal } from "../../nemesis/index.js";
@@ -15,10 +15,12 @@ import type { StartedDatabase, RunnableTest } from "../core/database.js";
 import type { RecordedMessage } from "../core/message.js";
 import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
 import { hideValues } from "../core/secrets.js";
-import { type RunConfig, type SuiteTestReference, type TestSpec, isRegister } from "../core/test-spec.js";
+import type { RunConfig, SuiteTestReference, TestSpec } from "../core/test-spec.js";
+import type { Trial } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
 import { readVersionOfKvtest } from "../core/version.js";
-import { createRun, formatRunId, writeFileAtomically, writeJson } from "./create-run.js";
+import { createRun, formatRunId, writeJson } from "./create-run.js";
+import { createEarlyCheck } from "./early-check.js";
 import { RUN_FILES } from "./files.js";
 import { HistoryWriter } from "./history-writer.js";
 import { createJournal, type JournalFile } from "./journals.js";
@@ -26,10 +28,10 @@ import { type CheckOptions, createJudgeOptions } from "./judge-options.js";
 import { judgeRun, type MessageRetention } from "./judge-run.js";
 import { MessageCapture } from "./message-capture.js";
 import { hideSecretsInLogs } from "./node-logs.js";
-import { type RunContext, runPhases } from "./phases.js";
 import type { RunResult, JudgedHistory } from "./result.js";
+import type { RunInput } from "./run-context.js";
+import { runPlan } from "./run-plan.js";
 import { ActivityRecorder, type RecordedActivity } from "./trace.js";
-import { joinTrials, type TimedTrial } from "./trial.js";
 import { updateIndex } from "./update-index.js";
 
 export interface RunOptions {
@@ -50,12 +52,12 @@ export interface RunOptions {
   readonly messages?: MessageRetention;
 }
 
-type Runnable = RunnableTest & Pick<RunContext, "source">;
+type Runnable = RunnableTest & Pick<RunInput, "plan">;
 
 /** Only `runTest` calls this, because it provides the network and the hosts. */
 export async function run(runnable: Runnable, options: RunOptions): Promise<Omit<RunResult, "warnings">> {
   const { out, observer, signal, hosts } = options;
-  const { test, schedule, database } = runnable;
+  const { test, plan, database } = runnable;
   const info = test.database;
   const startedAt = new Date();
   const keyPrefix = OWN_PREFIX + startedAt.getTime().toString(36);
@@ -69,9 +71,7 @@ export async function run(runnable: Runnable, options: RunOptions): Promise<Omit
     command: options.command,
     ...(options.suite === undefined ? {} : { suite: options.suite }),
   } as const;
-  const created = createRun(out, header, formatRunId(startedAt, idParts(test)), schedule);
-  const { dir } = created;
-  let { config } = created;
+  const { dir, config } = createRun(out, header, formatRunId(startedAt, idParts(test)));
   observer.phase("start", dir);
   // A simulated cluster changes nothing on this machine. Remote hosts have journals of their own.
   const isElsewhere = config.simulated === true || config.network === "hosts";
@@ -81,14 +81,13 @@ export async function run(runnable: Runnable, options: RunOptions): Promise<Omit
   const activity = usesKeyPrefix && options.messages !== "none" ? new ActivityRecorder() : null;
   let readActivity: (() => RecordedActivity) | undefined;
   try {
-    const faults = schedule.faults.map(({ fault }) => fault);
     const recordMessages = options.messages !== "none";
     const started = await database.start({
       test,
       dir,
       keyPrefix,
       journal,
-      faults,
+      needs: plan.needs,
       hosts,
       recordMessages,
       onExchange: activity?.addExchange,
@@ -97,9 +96,7 @@ export async function run(runnable: Runnable, options: RunOptions): Promise<Omit
     });
     try {
       observer.cluster(started.cluster);
-      const recorded = await record({ ...started, dir, config, journal, activity }, runnable, options);
-      ({ messages } = recorded);
-      if (runnable.source !== undefined) config = saveTrials(dir, config, recorded.trials);
+      messages = await record({ ...started, dir, config, journal, activity }, runnable, options);
       readActivity = activity?.finish();
     } finally {
       await started.cluster.stop();
@@ -123,15 +120,6 @@ export async function run(runnable: Runnable, options: RunOptions): Promise<Omit
   return { dir, config, ...judged, interrupted: signal.aborted };
 }
 
-/** Replaces the examples in the schedule by the trials that were drawn, so that they can be repeated. */
-function saveTrials(dir: string, planned: RunConfig, trials: readonly TimedTrial[]): RunConfig {
-  const { schedule, timeLimitMs } = joinTrials(trials);
-  const config = { ...planned, timeLimitMs };
-  writeJson(join(dir, RUN_FILES.faults), schedule);
-  writeFileAtomically(join(dir, RUN_FILES.config), `${JSON.stringify(config, null, 2)}\n`);
-  return config;
-}
-
 const NO_JOURNAL_FILE: JournalFile = { journal: NO_UNDO_JOURNAL, close: () => undefined };
 
 interface Recording extends StartedDatabase {
@@ -141,45 +129,77 @@ interface Recording extends StartedDatabase {
   readonly activity: ActivityRecorder | null;
 }
 
-/** Runs all phases and writes the history. Returns the trials, and the messages that the links recorded. */
+/** Runs the plan and writes the history. Returns the messages that the links recorded. */
 async function record(
-  { dir, config, cluster, clients, exits, data, journal, activity }: Recording,
+  recording: Recording,
   runnable: Runnable,
   options: RunOptions,
-): Promise<{ readonly trials: readonly TimedTrial[]; readonly messages: readonly RecordedMessage[] }> {
-  const { observer, signal } = options;
+): Promise<readonly RecordedMessage[]> {
+  const { dir, config, cluster, data, activity } = recording;
+  const { observer, signal, failFast = false } = options;
+  const { time } = cluster;
   const endTrials = new AbortController();
   const capture = new MessageCapture(cluster.messageLog ?? NO_MESSAGES);
   const announce = (because: string): void => {
-    const goesOn = options.failFast === true ? "" : " The run goes on to look for other defects; Ctrl-C ends it.";
+    const goesOn = failFast ? "" : " The run goes on to look for other defects; Ctrl-C ends it.";
     observer.violation(hideValues(`${sentenceText(finishSentence([because]))}${goesOn}`));
-    if (options.failFast === true) endTrials.abort();
+    if (failFast) endTrials.abort();
   };
-  for (const { what, why } of data?.changed?.slice(0, 1) ?? []) announce(`${what}: ${why}`);
-  const watch = watchForViolation(({ because }) => {
-    capture.keepRecent();
-    if (config.claims.includes("linearizable")) announce(because);
+  for (const { what, why } of [...(data?.harmful ?? []), ...(data?.changed ?? [])].slice(0, 1))
+    announce(`${what}: ${why}`);
+  const file = join(dir, RUN_FILES.history);
+  const history = new HistoryWriter(file, { time, onFailure: () => endTrials.abort() });
+  const check = createEarlyCheck({
+    file,
+    history,
+    judging: createJudgeOptions(config, options),
+    onViolation({ because }) {
+      capture.keepRecent();
+      announce(because);
+    },
   });
-  // The online check supports registers only.
-  const listener = isRegister(config.workload) ? watch : null;
-  const { time } = cluster;
-  const onFailure = (): void => endTrials.abort();
-  const history = new HistoryWriter(join(dir, RUN_FILES.history), { listener, time, onFailure });
+  // A check holds up the clients and so adds to their latency. Only --fail-fast is worth that during a trial.
+  const checkSoon = (): void => {
+    check(GROWTH.duringTrials, false);
+    cancelCheck = time.after(CHECK_MS, checkSoon);
+  };
+  let cancelCheck = failFast ? time.after(CHECK_MS, checkSoon) : () => undefined;
   const stopActivity = activity?.start(dir, () => history.now());
   const progress = setInterval(() => observer.progress(history.counts), PROGRESS_MS).unref();
-  let trials: readonly TimedTrial[];
   try {
-    const control = { journal, signal, endTrials: endTrials.signal, observer };
-    const phases = runPhases({ ...runnable, cluster, clients, exits, data, history, ...control });
-    trials = await (cluster.drive?.(phases) ?? phases);
+    const running = runPlan({
+      ...runnable,
+      ...recording,
+      history,
+      observer,
+      signal,
+      endTrials: endTrials.signal,
+      onTrials: (trials) => saveTrials(dir, trials, observer),
+      onReadBack: (isSettled) => check(failFast ? 1 : GROWTH.betweenTrials, isSettled),
+    });
+    await (cluster.drive?.(running) ?? running);
     const { earlier = [], shared = [] } = cluster.inspectFiles?.() ?? {};
     if (earlier.length + shared.length > 0) history.record("files", { earlier, shared });
   } finally {
+    cancelCheck();
     clearInterval(progress);
     stopActivity?.();
     history.close();
   }
-  return { trials, messages: options.messages === "none" ? [] : await capture.all(() => history.now()) };
+  return options.messages === "none" ? [] : capture.all(() => history.now());
+}
+
+const CHECK_MS = 1000;
+/** By which factor the history must have grown before it is checked again. */
+const GROWTH = { duringTrials: 1.1, betweenTrials: 1.5 };
+
+/** A full disk must not keep the run from reverting its faults and ending in order. */
+function saveTrials(dir: string, trials: readonly Trial[], observer: RunObserver): void {
+  try {
+    writeJson(join(dir, RUN_FILES.faults), { trials });
+  } catch (error) {
+    observer.warning(`cannot write ${RUN_FILES.faults}: ${errorMessage(error)}`);
+  }
 }
 
 const NO_MESSAGES = { messages: () => Promise.resolve([]) };
@@ -203,24 +223,13 @@ export async function runInMemory(runnable: Runnable, checks: CheckOptions): Pro
     test,
     dir: "",
     keyPrefix: "",
-    faults: [],
+    needs: runnable.plan.needs,
     recordMessages: false,
   });
   const events: HistoryEvent[] = [];
   const writer = new HistoryWriter(null, { listener: (event) => events.push(event), time: cluster.time });
-  const phases = runPhases({ ...runnable, ...control, cluster, clients, history: writer, endTrials: signal });
-  await (cluster.drive?.(phases) ?? phases);
+  const running = runPlan({ ...runnable, ...control, cluster, clients, history: writer, endTrials: signal });
+  await (cluster.drive?.(running) ?? running);
   const history = pairEvents(events);
   return { config: test, history, verdict: judgeHistory(history, createJudgeOptions(test, { ...checks, checkers })) };
-}
-
-/** Calls `onViolation` once, for the first violation that the online check finds. */
-function watchForViolation(onViolation: (violation: Violation) => void): (event: HistoryEvent) => void {
-  let online: OnlineRegister | null = new OnlineRegister();
-  return (event) => {
-    const violation = online?.push(event) ?? null;
-    if (violation === null) return;
-    online = null;
-    onViolation(violation);
-  };
 }

@@ -5,7 +5,7 @@ import type { Json } from "../../checker/history/event.js";
 import { option, integer, ON_OFF, type Values } from "../option.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
-import { finalObjectReads, objectWorkload, op, unknownOperation } from "./objects.js";
+import { objectWorkload, op, unknownOperation } from "./objects.js";
 import type { MicroOp } from "../../checker/base/micro-op.js";
 import { resultAt, type TxnMapping } from "./txn.js";
 import { defineWorkload } from "./workload.js";
@@ -23,7 +23,7 @@ export const bank = defineWorkload("bank", {
   finds: "totals that change: read skew, lost updates",
   options: OPTIONS,
   create: (options) => ({
-    ...objectWorkload(bankMapping(options), (seed) => bankOps(options, seed), finalObjectReads),
+    ...objectWorkload(bankMapping(options), "add", (seed) => bankOps(options, seed)),
     check: {
       name: "bank",
       accounts: accountsOf(options),

@@ -3,7 +3,7 @@
 import { uniformIndex } from "../../checker/base/random.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
-import { finalObjectReads, objectWorkload, op, unknownOperation } from "./objects.js";
+import { objectWorkload, op, unknownOperation } from "./objects.js";
 import { resultAt, type TxnMapping } from "./txn.js";
 import { defineWorkload } from "./workload.js";
 
@@ -12,7 +12,7 @@ const defineCounter = (name: "counter" | "pn-counter" | "eventual-counter", oper
     operations,
     finds,
     options: {},
-    create: () => objectWorkload(counterMapping, (seed) => counterOps(seed, name !== "counter"), finalObjectReads),
+    create: () => objectWorkload(counterMapping, "add", (seed) => counterOps(seed, name !== "counter")),
   });
 
 export const counter = defineCounter("counter", "additions, reads", "lost or duplicated additions");

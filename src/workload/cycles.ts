@@ -40,7 +40,9 @@ const defineCycles = (name: "list-append" | "rw-register", operations: string, f
       // As Elle: fewer keys when all are equally likely.
       const { keyCount = given.keyDist === "uniform" ? 3 : 10, maxTxnLength = Math.max(4, given.minTxnLength) } = given;
       return {
-        ...txnWorkload((seed) => cycleOps(name === "list-append", { ...given, keyCount, maxTxnLength }, seed)),
+        ...txnWorkload(name === "list-append" ? "append" : "w", (seed) =>
+          cycleOps(name === "list-append", { ...given, keyCount, maxTxnLength }, seed),
+        ),
         check: { name, consistency: ["strict-serializable"] },
       };
     },

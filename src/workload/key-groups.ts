@@ -13,8 +13,8 @@ const describeGroups = (size: number) => ({
 
 // Their anomalies are visible only during writes, so final reads would add nothing.
 const createGroups = (size: number): WorkloadParts => ({
-  ...txnWorkload((seed) => groupOps(size, seed)),
-  final: undefined,
+  ...txnWorkload("w", (seed) => groupOps(size, seed)),
+  readBack: undefined,
 });
 
 export const longFork = defineWorkload("long-fork", {

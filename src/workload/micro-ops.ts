@@ -7,12 +7,13 @@ import type { Generator } from "./generator.js";
 import { andThen } from "./sequence.js";
 import { eachThread } from "./threads.js";
 import type { MicroOp } from "../../checker/base/micro-op.js";
-import { resultAt, type TxnMapping } from "./txn.js";
+import { probeWith, resultAt, type TxnMapping } from "./txn.js";
 import type { WorkloadParts } from "./workload.js";
 
-export const txnWorkload = (generate: (seed: number) => Generator): WorkloadParts => ({
+export const txnWorkload = (step: "w" | "append" | "add", generate: (seed: number) => Generator): WorkloadParts => ({
   generator: ({ seed }) => generate(seed),
-  final: (keys, { concurrency }) => finalTxnReads(keys, concurrency),
+  probe: probeWith(step),
+  readBack: (keys, { concurrency }) => finalTxnReads(keys, concurrency),
   mapping: microOpMapping,
   keysOf: ({ value }) => txnKeys(value),
 });

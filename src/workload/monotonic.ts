@@ -11,7 +11,7 @@ export const monotonic = defineWorkload("monotonic", {
   operations: "increments, reads of several counters",
   finds: "counters that go backwards",
   options: { keyCount: option("number of counters", integer({ min: 2, max: 1000 }), { default: 4 }) },
-  create: ({ keyCount }) => txnWorkload((seed) => monotonicOps(keyCount, seed)),
+  create: ({ keyCount }) => txnWorkload("add", (seed) => monotonicOps(keyCount, seed)),
 });
 
 /** Counters c0, c1, ...: a transaction increments and reads one counter, or reads several. */

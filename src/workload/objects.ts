@@ -5,18 +5,21 @@ import { retryUntilOk } from "./final-reads.js";
 import type { Op } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { eachThread } from "./threads.js";
-import type { TxnMapping } from "./txn.js";
+import { probeWith, type TxnMapping } from "./txn.js";
 import type { WorkloadParts } from "./workload.js";
 
+/** `step`: the one with which the mapping writes. The object is read back with the operation `read`, on every thread. */
 export const objectWorkload = (
   mapping: TxnMapping,
+  step: Parameters<typeof probeWith>[0],
   generate: (seed: number) => Generator,
-  final: () => Generator,
-): WorkloadParts => ({ generator: ({ seed }) => generate(seed), final, mapping, keysOf: () => [] });
+): WorkloadParts => ({
+  generator: ({ seed }) => generate(seed),
+  readBack: () => eachThread(retryUntilOk(op("read"))),
+  probe: probeWith(step),
+  mapping,
+});
 
 export const op = (f: string, value: Json = null): Op => ({ f, key: null, value });
 export const unknownOperation = (workload: string, f: string): Error =>
   new Error(`unknown operation of the ${workload} workload: ${f}`);
-
-/** Every thread reads the whole object. */
-export const finalObjectReads = (): Generator => eachThread(retryUntilOk(op("read")));

@@ -8,13 +8,13 @@ import type { Generator } from "./generator.js";
 import { objectWorkload, op, unknownOperation } from "./objects.js";
 import { eachThread } from "./threads.js";
 import { resultAt, type TxnMapping } from "./txn.js";
-import { defineWorkload } from "./workload.js";
+import { defineWorkload, type WorkloadParts } from "./workload.js";
 
 export const queue = defineWorkload("queue", {
   operations: "enqueue, dequeue",
   finds: "elements never enqueued, or dequeued twice",
   options: {},
-  create: () => objectWorkload(queueMapping, (seed) => queueOps(seed, 0), finalDrain),
+  create: () => createQueue(0),
 });
 
 export const totalQueue = defineWorkload("total-queue", {
@@ -23,9 +23,16 @@ export const totalQueue = defineWorkload("total-queue", {
   options: { delivery: option("how often each element is dequeued (default: at-least-once)", choice(DELIVERIES)) },
   // Each dequeue with an unknown outcome excuses a missing element, so the loss of a short queue would go unnoticed.
   create: ({ delivery }) => ({
-    ...objectWorkload(queueMapping, (seed) => queueOps(seed, 200), finalDrain),
+    ...createQueue(200),
     check: { name: "total-queue", ...(delivery && { delivery }) },
   }),
+});
+
+/** Clients cannot read a queue without emptying it. Between the trials, only the states of the replicas show what it holds. */
+const createQueue = (backlog: number): WorkloadParts => ({
+  ...objectWorkload(queueMapping, "append", (seed) => queueOps(seed, backlog)),
+  readBack: undefined,
+  final: finalDrain,
 });
 
 /** Half of the operations enqueue 0, 1, 2, ..., and half dequeue. Until `backlog` elements wait, only a quarter do. */

@@ -13,7 +13,7 @@ import type { Json, OpEvent } from "../../checker/history/event.js";
 import { defineType, option, integer, decimal, ON_OFF, type Values } from "../option.js";
 import { limit } from "./bounds.js";
 import { finalReads } from "./final-reads.js";
-import { generateObservingOps, type Op, type Random } from "./generate-ops.js";
+import { generateObservingOps, generateOps, type Op, type Random } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { keySlots } from "./slots.js";
 import { DONE_STEP, wrapStep } from "./step.js";
@@ -98,7 +98,8 @@ function createRegisters(options: RegisterOptions): WorkloadParts {
       ...(opsPerKey === undefined ? [] : [`a fresh key after ${formatNumber(opsPerKey)} operations`]),
     ],
     generator: ({ seed, concurrency, timeLimitMs = 0 }) => registerOps({ options, seed, concurrency, timeLimitMs }),
-    final: (used, { concurrency, homes }) => finalReads(used, concurrency, homes),
+    readBack: (used, { concurrency, homes }) => finalReads(used, concurrency, homes),
+    fill: ({ seed }) => generateOps(seed, (n) => ({ f: "write", key: `w${n}`, value: n })),
   };
 }
 

@@ -17,7 +17,7 @@ export const scan = defineWorkload("scan", {
     }),
   },
   create: ({ tables }) => ({
-    ...txnWorkload((seed) =>
+    ...txnWorkload("w", (seed) =>
       generateStatefulOps<readonly Table[]>({
         seed,
         state: Array.from({ length: tables }, (_, id) => ({ id, missing: null, inserted: [] })),

@@ -3,7 +3,7 @@
 import type { Json } from "../../checker/history/event.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
-import { finalObjectReads, objectWorkload, op, unknownOperation } from "./objects.js";
+import { objectWorkload, op, unknownOperation } from "./objects.js";
 import type { MicroOp } from "../../checker/base/micro-op.js";
 import { resultAt, type TxnMapping } from "./txn.js";
 import { defineWorkload } from "./workload.js";
@@ -13,7 +13,7 @@ const defineSet = (name: "set" | "set-full" | "eventual-set", operations: string
     operations,
     finds,
     options: {},
-    create: () => objectWorkload(setMapping, setOps, finalObjectReads),
+    create: () => objectWorkload(setMapping, "include", setOps),
   });
 
 export const set = defineSet("set", "additions, a final read", "lost or unexpected elements");

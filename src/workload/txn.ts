@@ -2,6 +2,7 @@
 
 import type { Json } from "../../checker/history/event.js";
 import type { MicroOp } from "../../checker/base/micro-op.js";
+import type { Probe } from "./workload.js";
 
 export interface TxnMapping {
   /** The transaction that executes the operation. */
@@ -15,3 +16,14 @@ export function resultAt(done: readonly Json[], at: number): Json {
   const step = done[at] ?? null;
   return Array.isArray(step) ? ((step as readonly Json[])[2] ?? null) : null;
 }
+
+/** Probes a key with a transaction of one step. `step`: one with which the workload writes, because a client may have no other. */
+export const probeWith = (step: "w" | "append" | "include" | "add"): Probe => ({
+  write: (key) => ({ f: "write", key: null, value: key }),
+  read: (key) => ({ f: "read", key: null, value: key }),
+  mapping: {
+    // The value of a probe is its key.
+    steps: (f, key) => [f === "read" ? ["r", key as string, null] : [step, key as string, 1]],
+    result: (_f, _key, done) => resultAt(done, 0),
+  },
+});

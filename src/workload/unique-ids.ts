@@ -3,7 +3,6 @@
 import { repeatOp } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { objectWorkload, op } from "./objects.js";
-import { emptyGenerator } from "./step.js";
 import { resultAt, type TxnMapping } from "./txn.js";
 import { defineWorkload } from "./workload.js";
 
@@ -11,7 +10,7 @@ export const uniqueIds = defineWorkload("unique-ids", {
   operations: "requests for new ids",
   finds: "ids that were given out twice",
   options: {},
-  create: () => objectWorkload(idMapping, idOps, () => emptyGenerator),
+  create: () => ({ ...objectWorkload(idMapping, "add", idOps), readBack: undefined }),
 });
 
 const idOps = (): Generator => repeatOp(op("generate"));

@@ -6,6 +6,7 @@ import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { Checker } from "../../checker/judge.js";
 import type { CheckableWorkload } from "../../checker/workload/workload.js";
 import { createPreset, formatValue, type Options, type Preset, type Values } from "../option.js";
+import type { Op } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import type { TxnMapping } from "./txn.js";
 
@@ -25,8 +26,17 @@ export interface Workload<F extends string = string> {
   readonly operations?: OperationKinds<F>;
   /** Should be endless: the run limits its time and rate. Default: random `operations` without a key or value. */
   readonly generator?: (parameters: WorkloadParameters) => Generator;
-  /** Runs after the last fault, and must end with a success on every thread. `keys`: all that were used. Default: nothing. */
+  /**
+   * Reads these keys without changing anything. It runs after every trial, and with all keys at the end. It must end with a success
+   * on every thread. Default: nothing is read between the trials.
+   */
+  readonly readBack?: (keys: readonly string[], parameters: WorkloadParameters) => Generator;
+  /** Like `readBack`, but it runs only once, after the last one, and may use up the data, as draining a queue does. Default: nothing. */
   readonly final?: (keys: readonly string[], parameters: WorkloadParameters) => Generator;
+  /** Default: `read` and `write` if it uses those. Otherwise kvtest measures no rate, finds no leader by itself, and compares replicas only if the database has a dump. */
+  readonly probe?: Probe;
+  /** Endless writes that nothing overwrites, so that every lost one shows. Default: `generator`. */
+  readonly fill?: (parameters: WorkloadParameters) => Generator;
   /** Must find the history valid. */
   readonly checkers?: readonly Checker[];
   /** Lets the checkers of kvtest judge the history, as one of this workload. */
@@ -37,7 +47,7 @@ export interface Workload<F extends string = string> {
   readonly mapping?: TxnMapping;
   /** Whether the transactions have the steps `scan` and `delete`, which not every client supports. */
   readonly scans?: boolean;
-  /** The keys that an operation uses, for `final`. Default: its own key. */
+  /** The keys that an operation uses, for `readBack` and `final`. Default: its own key. */
   readonly keysOf?: (event: OpEvent) => readonly string[];
   /** If present, `final` is one read per thread, which is repeated until their results satisfy this. */
   readonly hasConverged?: (results: readonly Json[], writes: WriteSummary) => boolean;
@@ -52,6 +62,16 @@ export interface Workload<F extends string = string> {
   /** The options that it was created with, and the same in words. */
   readonly options?: JsonObject;
   readonly description?: readonly string[];
+}
+
+/** How kvtest writes and reads a single key outside of the history: for the baseline, and to compare the replicas. */
+export interface Probe {
+  /** Must give the key a value. kvtest names only keys that the workload does not use. */
+  write(key: string): Op;
+  /** Must return the value of the key, or null if it has none. */
+  read(key: string): Op;
+  /** Maps these two operations to transactions. Absent: the client has a method for each. */
+  readonly mapping?: TxnMapping;
 }
 
 export interface WorkloadParameters {
@@ -73,6 +93,15 @@ export interface WriteSummary {
 export const listMethods = ({ methods, operations, mapping }: Workload): readonly string[] =>
   methods ??
   (operations === undefined ? (mapping === undefined ? ["read", "write"] : ["transact"]) : Object.keys(operations));
+
+const KEY_PROBE: Probe = {
+  write: (key) => ({ f: "write", key, value: 1 }),
+  read: (key) => ({ f: "read", key, value: null }),
+};
+
+/** Null: the workload has methods of its own, and does not say how they can be probed. */
+export const findProbe = ({ probe, methods, operations, mapping }: Workload): Probe | null =>
+  probe ?? ((methods ?? operations ?? mapping) === undefined ? KEY_PROBE : null);
 
 /** The part of a built-in workload that its file writes. */
 export type WorkloadParts = Omit<Workload<never>, "name" | "options">;

@@ -8,6 +8,7 @@ import type { DatabaseDefinition } from "../../src/database/definition.js";
 import { drawTest } from "../../src/batch/campaign/draw-test.js";
 import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
+import { listKnownFaults } from "../config/plan-test.js";
 
 type DrawnTest = PlannedTest & { readonly setting: Setting };
 
@@ -33,9 +34,7 @@ async function defineStore(fields: Partial<DatabaseDefinition>): Promise<LoadedT
   return source.value;
 }
 
-/** The schedule of random trials has examples of each kind. */
-const kindsOf = (tests: readonly DrawnTest[]) =>
-  new Set<string>(tests.flatMap(({ schedule }) => schedule.faults.map(({ fault }) => fault.f)));
+const kindsOf = (tests: readonly DrawnTest[]) => new Set(tests.flatMap(({ test: { nemesis } }) => nemesis.faults));
 const sizesOf = (tests: readonly DrawnTest[]) => new Set(tests.map(({ test: { nodes } }) => nodes.length));
 
 test("forty seeds of a real database vary everything, and their options repeat the test", async () => {
@@ -45,16 +44,16 @@ test("forty seeds of a real database vary everything, and their options repeat t
   expect(workloads).toEqual(expect.arrayContaining(["register", "unique-register", "list-append"]));
   expect(sizesOf(tests)).toEqual(new Set([1, 3]));
   expect(tests.filter(({ test: { nodes } }) => nodes.length === 1).length).toBeLessThan(10);
-  expect(new Set(tests.map(({ setting }) => setting["trials"]))).toEqual(new Set(["random"]));
+  expect(new Set(tests.map(({ setting }) => setting["random"]))).toEqual(new Set([""]));
   expect(tests.some(({ setting }) => setting["set snapshot-count"] === "10")).toBe(true);
   expect(tests.filter(({ setting }) => setting["set election-timeout"] === "200").length).toBeGreaterThan(20);
   expect([...kindsOf(tests)]).toEqual(expect.arrayContaining(["partition", "kill", "pause", "rolling"]));
-  for (const { setting, test: drawn, schedule } of tests) {
+  for (const { setting, test: drawn, written } of tests) {
     expect(drawn.claims.filter((claim) => claim !== "converges")).not.toEqual([]);
     expect(drawn.timeLimitMs).toBeLessThanOrEqual(30_000);
     expect(resolveTest(source, { ...toOptions(setting), seed: String(drawn.seed) })).toMatchObject({
       test: { ...drawn, nemesis: omit({ ...drawn.nemesis }, ["optional"]) },
-      schedule,
+      written,
     });
   }
 });
@@ -129,12 +128,13 @@ test.each([
 });
 
 test("--nemesis all has every fault that the cluster supports and that keeps the promises", async () => {
-  const { test: all, schedule } = resolveTest(await defineStore({ campaign: { withFaults: ["wipe"] } }), {
+  const planned = resolveTest(await defineStore({ campaign: { withFaults: ["wipe"] } }), {
     nemesis: "all",
   });
+  const { test: all } = planned;
   expect(all.nemesis.faults).toEqual(expect.arrayContaining(["partition", "kill", "pause", "rolling", "wipe"]));
   expect(all.nemesis.faults).not.toContain("damage");
-  expect(new Set(schedule.faults.map(({ fault }) => fault.f))).toEqual(new Set(all.nemesis.faults));
+  expect(new Set(listKnownFaults(planned).map(({ fault }) => fault.f))).toEqual(new Set(all.nemesis.faults));
   // Also where the network has only some ways to cut a link.
   const simulated = resolveTest(REFERENCE_SOURCE, { nemesis: "all", mode: "raft", simulate: true });
   expect(simulated.test.nemesis.faults).toContain("partition");

@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { drawSchedule, type Fault, validateSchedule } from "../../nemesis/index.js";
-import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
-import { DRAWN_KINDS } from "../../nemesis/schedule/schedule.js";
+import { type Fault, validateSchedule } from "../../nemesis/index.js";
+import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { restrictFault } from "../../nemesis/schedule/restrict-fault.js";
 import { restrictToNodes } from "../../src/batch/shrink/fewer-nodes.js";
 import { scaleQuorum } from "../../src/reference/modes/mode.js";
 import { parseConfigFile } from "../../src/run/config-file.js";
 import { planReference } from "../config/plan-test.js";
+import { drawSchedule } from "../nemesis/draw-schedule.js";
 import { storeOf } from "../reference/simulate.js";
 import { chooseSeed } from "../rounds.js";
 
@@ -104,25 +104,16 @@ test("a restricted schedule is a valid schedule for the remaining nodes", () => 
   for (let n = 0; n < 40; n++) {
     const nodes = ["n1", "n2", "n3", "n4", "n5"];
     const kinds = DRAWN_KINDS.filter((_, i) => (seed + n + i) % 3 > 0 || i === n % DRAWN_KINDS.length);
-    const drawn = drawSchedule({
-      kinds,
-      partitions: PARTITION_SHAPES,
-      nodes,
-      seed: seed + n,
-      durationMs: 30_000,
-      intervalMs: 4_000,
-      hasLeader: true,
-    });
-    if (!drawn.ok) continue;
+    const drawn = drawSchedule(kinds, 3, { nodes, seed: seed + n });
     const kept = [[0, 1, 2], [1, 4], [3], [0, 2, 3, 4]][n % 4]!;
     // No cluster supports all these kinds, so the faults are restricted one by one.
     const renamed = new Map(kept.map((index, i) => [nodes[index]!, `n${i + 1}`]));
-    const faults = drawn.faults.flatMap((timed) => {
+    const faults = drawn.flatMap((timed) => {
       const fault = restrictFault(timed.fault, renamed);
       return fault === null ? [] : { ...timed, fault };
     });
     remaining += faults.length;
-    dropped += drawn.faults.length - faults.length;
+    dropped += drawn.length - faults.length;
     const read = validateSchedule(faults, [...renamed.values()]);
     expect(read.ok ? [] : read.problems).toEqual([]);
   }

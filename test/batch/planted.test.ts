@@ -5,7 +5,7 @@ import { type PlannedTest, restoreTest } from "../../src/config/plan.js";
 import { runTest } from "../../src/config/run-test.js";
 import { refutesAny, refutedClaims, reproduceInSimulation } from "../../src/batch/shrink/shrink-run.js";
 import { shrinkTest, type ShrunkTest } from "../../src/batch/shrink/shrink.js";
-import { planReference } from "../config/plan-test.js";
+import { listKnownFaults, planReference, withFaults } from "../config/plan-test.js";
 
 const neverAborted = new AbortController().signal;
 
@@ -44,9 +44,10 @@ test("a missing write-back is reproduced without faults, and with fewer nodes, c
     nemesis: "kill,partition",
     seed: "1",
   });
-  const { test: shrunk, schedule } = found.plannedTest;
-  expect(original.schedule.faults.length).toBeGreaterThan(2);
-  expect(schedule.faults).toEqual([]);
+  const { test: shrunk } = found.plannedTest;
+  const faults = listKnownFaults(found.plannedTest);
+  expect(listKnownFaults(original).length).toBeGreaterThan(2);
+  expect(faults).toEqual([]);
   expect([shrunk.nodes.length < 5, shrunk.nodes.length > 1]).toEqual([true, true]);
   expect(shrunk.concurrency).toBeLessThan(original.test.concurrency);
   expect(shrunk.rate).toBeLessThan(500);
@@ -61,12 +62,13 @@ test("a write without a version query needs a partition, which is kept on the re
     nemesis: "partition",
     seed: "1",
   });
-  const { test: shrunk, schedule } = found.plannedTest;
-  expect(schedule.faults.length).toBeGreaterThan(0);
-  expect(schedule.faults.length).toBeLessThanOrEqual(original.schedule.faults.length);
-  for (const { fault } of schedule.faults) expect(fault.f).toBe("partition");
+  const { test: shrunk } = found.plannedTest;
+  const faults = listKnownFaults(found.plannedTest);
+  expect(faults.length).toBeGreaterThan(0);
+  expect(faults.length).toBeLessThanOrEqual(listKnownFaults(original).length);
+  for (const { fault } of faults) expect(fault.f).toBe("partition");
   expect(shrunk.nodes.length).toBeLessThan(5);
-  for (const { fault } of schedule.faults)
+  for (const { fault } of faults)
     if (fault.f === "partition" && fault.grudge !== "isolate-leader")
       for (const [receiver, senders] of Object.entries(fault.grudge))
         for (const node of [receiver, ...senders]) expect([...shrunk.nodes, "clients"]).toContain(node);
@@ -74,6 +76,6 @@ test("a write without a version query needs a partition, which is kept on the re
   const { loaded } = found.plannedTest;
   const withoutBug = restoreTest({ ...loaded, options: { ...loaded.options, bug: undefined } }, found.plannedTest);
   if (!withoutBug.ok) throw new Error(withoutBug.problems.join("; "));
-  for (const control of [{ ...found.plannedTest, schedule: { format: 1, faults: [] } as const }, withoutBug.value])
+  for (const control of [withFaults(found.plannedTest, []), withoutBug.value])
     expect(await reproduceInSimulation(refuted, 4, neverAborted)(control)).toBeNull();
 });

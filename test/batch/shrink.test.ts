@@ -3,7 +3,7 @@ import type { TimedFault } from "../../nemesis/index.js";
 import type { PlannedTest } from "../../src/config/plan.js";
 import { applyCandidate, largestCandidate } from "../../src/batch/shrink/candidate.js";
 import { shrinkTest, type ReproduceViolation } from "../../src/batch/shrink/shrink.js";
-import { planReference } from "../config/plan-test.js";
+import { listKnownFaults, planReference, withFaults } from "../config/plan-test.js";
 
 const kill = (i: number): TimedFault => ({
   id: `f${i}`,
@@ -12,21 +12,23 @@ const kill = (i: number): TimedFault => ({
   fault: { f: "kill", who: [`n${i}`] },
 });
 
-const dataOf = ({ test: spec, schedule }: PlannedTest) => ({ spec, schedule });
+const dataOf = ({ test: spec, written }: PlannedTest) => ({ spec, written });
 
 function createSubject(faults: number): PlannedTest {
   const planned = planReference({ timeLimit: "10", concurrency: "12", nodes: "8" });
-  return { ...planned, schedule: { format: 1, faults: Array.from({ length: faults }, (_, i) => kill(i + 1)) } };
+  return withFaults(
+    planned,
+    Array.from({ length: faults }, (_, i) => kill(i + 1)),
+  );
 }
 
 /**
  * Reproduces the violation if f3 lasts at least 500 ms, f5 exists, and the test has at least 3 clients, 3 nodes, 2.5 s and
  * 40 operations per second.
  */
-const reproduceConditionally: ReproduceViolation = async ({
-  test: { concurrency, timeLimitMs, rate, nodes },
-  schedule: { faults },
-}) => {
+const reproduceConditionally: ReproduceViolation = async (planned) => {
+  const { concurrency, timeLimitMs, rate, nodes } = planned.test;
+  const faults = listKnownFaults(planned);
   const [third, fifth] = ["f3", "f5"].map((id) => faults.find((fault) => fault.id === id));
   const hasFaults = (third?.forMs ?? 0) >= 500 && fifth !== undefined;
   const isReproduced = hasFaults && concurrency >= 3 && timeLimitMs >= 2500 && (rate ?? 0) >= 40 && nodes.length >= 3;
@@ -34,7 +36,7 @@ const reproduceConditionally: ReproduceViolation = async ({
 };
 
 const neverAborted = new AbortController().signal;
-const names = ({ schedule }: PlannedTest): readonly string[] => schedule.faults.map(({ id }) => id);
+const names = (planned: PlannedTest): readonly string[] => listKnownFaults(planned).map(({ id }) => id);
 
 describe("shrinking", () => {
   test("keeps the two necessary faults with minimum duration, and minimizes clients and time", async () => {
@@ -49,7 +51,7 @@ describe("shrinking", () => {
     expect(found).toMatchObject({ seed: 7, isSmallest: true });
     if (found === null) return;
     expect(names(found.plannedTest)).toEqual(["f3", "f5"]);
-    expect(found.plannedTest.schedule.faults.map(({ forMs }) => forMs)).toEqual([500, 100]);
+    expect(listKnownFaults(found.plannedTest).map(({ forMs }) => forMs)).toEqual([500, 100]);
     expect(found.plannedTest.test).toMatchObject({
       concurrency: 3,
       timeLimitMs: 2500,
@@ -59,7 +61,7 @@ describe("shrinking", () => {
       workload: { options: { keys: 1 } },
     });
     // n1 is the leader, and n2 and n3 are the killed nodes under their new names.
-    expect(found.plannedTest.schedule.faults.map(({ fault }) => fault)).toEqual([
+    expect(listKnownFaults(found.plannedTest).map(({ fault }) => fault)).toEqual([
       { f: "kill", who: ["n2"] },
       { f: "kill", who: ["n3"] },
     ]);
@@ -69,12 +71,13 @@ describe("shrinking", () => {
   test("tries no candidate twice, and starts with the last successful seed", async () => {
     const tried = new Set<string>();
     const seeds: number[] = [];
-    const attempt: ReproduceViolation = async ({ test: { seed, ...test }, schedule }) => {
-      const name = JSON.stringify([test, schedule.faults]);
+    const attempt: ReproduceViolation = async (planned) => {
+      const { seed, ...test } = planned.test;
+      const name = JSON.stringify([test, listKnownFaults(planned)]);
       expect(tried.has(name)).toBe(false);
       tried.add(name);
       seeds.push(seed);
-      return schedule.faults.length >= 2 ? 42 : null;
+      return listKnownFaults(planned).length >= 2 ? 42 : null;
     };
     await shrinkTest({
       plannedTest: createSubject(6),

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { listFaults, type Trial } from "../../src/core/trial.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 import { project } from "./suite-project.js";
 
@@ -30,7 +31,7 @@ tests:
 test("the terminal, JUnit and the list of runs say the same of a defect", async () => {
   const dir = project(`
 tests:
-  - { name: followers, expect: linearizable, run: { simulate: true, time-limit: 2s, rate: 300, read-from: any, write-quorum: 0, replication-delay: 50..100 } }
+  - { name: followers, expect: linearizable, run: { simulate: true, trials: [no fault, leader paused], rate: 300, read-from: any, write-quorum: 0, replication-delay: 50..100 } }
 `);
   const { stdout, stderr } = await kvtestHere(["ci", "--seed", "1", "--junit", "junit.xml"], dir);
   const read = (file: string): string => readFileSync(join(dir, file), "utf8");
@@ -38,7 +39,7 @@ tests:
   for (const text of [read("junit.xml"), read("runs/index.html"), read("runs/latest/verdict.json")])
     expect(text).toContain(`Reads returned old values. ${example}`);
   expect(stdout).toMatch(/no fault +not at followers +yes/);
-  expect(stderr).toMatch(/ s {2}violation: Client \d+ read .* The run goes on/);
+  expect(stderr).toMatch(/ s {2}violation: .*lient \d+ read .* The run goes on/);
 });
 
 test("a mistake in the suite is written to JUnit too", async () => {
@@ -60,7 +61,7 @@ tests:
   const { results } = JSON.parse(stdout || stderr) as { results: { attempts: { dir: string }[] }[] };
   const faults = results.map(({ attempts }) => {
     const text = readFileSync(join(dir, attempts[0]?.dir ?? "", "faults.json"), "utf8");
-    return (JSON.parse(text) as { faults: { atMs: number; fault: object }[] }).faults;
+    return listFaults((JSON.parse(text) as { trials: Trial[] }).trials);
   });
   expect(faults[0]).toMatchObject([{ atMs: 500, forMs: 500, fault: { f: "pause", who: ["n2"] } }]);
   expect(faults[1]?.[0]?.fault).toMatchObject({ f: "delay", latencyMs: 7, distribution: "constant" });

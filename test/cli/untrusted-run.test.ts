@@ -75,7 +75,7 @@ test("a node name that is a path is rejected, and the directory at that path is 
 
 test("a schedule with nodes outside of the run is rejected", async () => {
   const faults = [{ id: "f1", atMs: 100, forMs: 500, fault: { f: "wipe", who: ["../n1"] } }];
-  const dir = forgeRun("faults.json", { faults });
+  const dir = forgeRun("faults.json", { trials: [{ name: "forged", steps: [{ faults, forMs: 1000 }] }] });
   expect(await expectRejected(dir, ["shrink", "like", "faults", "check", "report"])).toContain(
     '"../n1" is not one of n1, ',
   );
@@ -89,7 +89,6 @@ test("the suite of a run is suggested, and its code runs only if the user names 
     settings: {},
     description: [],
     logs: "none",
-    hasOwnClient: false,
   };
   const dir = forgeRun("config.json", { database, simulated: undefined });
   const evil = join(dir, "evil.mjs");

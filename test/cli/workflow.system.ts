@@ -35,7 +35,7 @@ test.runIf(HAS_NAMESPACES)("the workflow of init passes in a fresh clone, withou
   const [install] = /^npm pack.*\n.*npm install.*$/m.exec(readFileSync(join(repoRoot, "README.md"), "utf8"))!;
   await shell(`cd kvtest
     ${install}
-    npx kvtest init --nodes 1 --start "node store.mjs {host} {port} {ports.peers}"
+    npx kvtest init --nodes 1 --start "node store.mjs {host} {port} {ports.peers}" --write "curl localhost/set -d '{\\"key\\":\\"a\\",\\"value\\":\\"b\\"}'" --read "curl localhost/get?key=a"
     # All trials would take minutes, and this store keeps its data in memory.
     sed -i 's/^run: { /&trials: no fault, /' kvtest.config.yaml
     git init --quiet && git add . && git -c user.name=user -c user.email=user@example.com commit --quiet -m store

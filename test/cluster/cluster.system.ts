@@ -81,7 +81,7 @@ test("a stopped node can be killed, and stopping the cluster ends stopped nodes 
 
 test("when one node cannot start, all are stopped and the error names its log", async () => {
   const dir = freshDir();
-  const impossible = { ...protocol, writeQuorum: 99 };
+  const impossible = { ...protocol, mode: "none" as never };
   await expect(
     startReferenceCluster({ nodes: ["n1", "n2"], protocol: impossible, fsync: true, seed: 1, dir, portBase: null }),
   ).rejects.toThrow(/its log: .*\.log/);

@@ -5,7 +5,7 @@ import { listCutLinks } from "../../nemesis/schedule/grudge.js";
 import { datacenterOf, homeOfThread } from "../../src/core/datacenters.js";
 import { measureRun, type RunFigures } from "../../src/batch/sweep/figures.js";
 import { runTest } from "../../src/config/run-test.js";
-import { planReference } from "../config/plan-test.js";
+import { listKnownFaults, planReference } from "../config/plan-test.js";
 
 const PLACED = { datacenters: "eu=3,us=3,asia=1", wanDelay: "eu-us=80,eu-asia=160,us-asia=120" } as const;
 
@@ -58,11 +58,11 @@ test("clients reach a leader in another data centre over the same links as its n
   expect(new Set(homes.map((home) => datacenterOf(config.datacenters!, home)))).toEqual(new Set(["us"]));
 });
 
-test("partitions separate all data centres or the chosen two, and kills hit a whole data centre", () => {
+test("partitions separate all data centres or the chosen two", () => {
   const groups = [["n1", "n2", "n3"], ["n4", "n5", "n6"], ["n7"]];
   const placeOf = (node: string): number => groups.findIndex((group) => group.includes(node));
   const faultsOf = (flags: object) =>
-    Array.from({ length: 10 }, (_, seed) => plan({ ...PLACED, ...flags }, seed).schedule.faults).flat();
+    Array.from({ length: 10 }, (_, seed) => listKnownFaults(plan({ ...PLACED, ...flags }, seed))).flat();
   const cuts = (flags: object): readonly string[] => {
     const pairs = faultsOf({ nemesis: "partition", ...flags }).flatMap(({ fault }) =>
       fault.f === "partition" && typeof fault.grudge === "object"
@@ -78,6 +78,4 @@ test("partitions separate all data centres or the chosen two, and kills hit a wh
   };
   expect(cuts({})).toEqual(["0-1", "0-2", "1-2"]);
   expect(cuts({ set: { "partition.between": "eu,us" } })).toEqual(["0-1"]);
-  const killed = faultsOf({ nemesis: "kill", target: "datacenter" }).map(({ fault }) => "who" in fault && fault.who);
-  expect(new Set(killed.map(String))).toEqual(new Set(groups.map(String)));
 });

@@ -33,7 +33,7 @@ test.runIf(can)(
       portBase: null,
       network: "namespaces",
       journal,
-      faults: [{ f: "delay", links: [], latencyMs: 1, distribution: "exponential" }],
+      needs: { kinds: ["delay"], distributions: ["exponential"], clients: [] },
     });
     try {
       expect(listSupportedFaults(cluster.system)).toEqual(

@@ -246,7 +246,7 @@ describe("a setting", () => {
       const planned = plan({ start }, { set: ["BASH_ENV=script"] });
       if (!("test" in planned)) throw new Error(planned.problems.join());
       const loaded = { database, faults: [], checkers: [], options: {}, origin: null };
-      return JSON.stringify(repeatTest(loaded, { test: planned.test, schedule: { format: 1, faults: [] } }));
+      return JSON.stringify(repeatTest(loaded, { test: planned.test, written: null }));
     };
     expect(repeat({})).toContain("its variable BASH_ENV is not in the definition");
     expect(repeat({ settings: { BASH_ENV: "" } })).toContain('"ok":true');

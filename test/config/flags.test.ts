@@ -213,32 +213,21 @@ test("config.json of every workload can be read back, and an unknown field is re
   }
 });
 
-test("timing, target, election and parameters configure the faults, and are rejected without faults", () => {
+test("parameters configure the faults, and are rejected without faults", () => {
   expect(
     configOf({
       nemesis: "partition,delay,pause",
-      schedule: "mix",
-      faultLength: "5ms..20s",
-      target: "leader",
       set: ["delay.latency=50..500", "partition.modes=drop,reset", "flap.rate=0.5"],
     }).nemesis,
   ).toMatchObject({
-    timing: "mix",
-    lengthMs: [5, 20_000],
-    target: "leader",
     params: { "delay.latency": [50, 500], "partition.modes": ["drop", "reset"], "flap.rate": [0.5, 0.5] },
   });
-  expect(configOf({ nemesis: "kill" }).nemesis).not.toHaveProperty("timing");
   expect(
     listProblems({
       nemesis: "kill",
-      schedule: "daily",
-      target: "n1",
       set: ["delay.latency=5", "clock.colour=red", "flap.rate=2"],
     }),
   ).toEqual([
-    'invalid value for --schedule: "daily" (expected one of intervals, phases, cycle, mix)',
-    'invalid value for --target: "n1" (expected one of leader, datacenter, all, client)',
     expect.stringMatching(/^invalid value for --set: "clock.colour=red" \(the nemesis has partition.shapes, /),
     'invalid value for --set flap.rate: "2" (expected LOW..HIGH or a number from 0 to 1)',
     "--set delay.latency=5 requires --nemesis delay",
@@ -248,7 +237,7 @@ test("timing, target, election and parameters configure the faults, and are reje
     "--set: flap.rate has several values: flap.rate=0, flap.rate=1 (expected one)",
     'invalid value for --set: "flap.rate" (expected NAME=VALUE)',
   ]);
-  expect(listProblems({ schedule: "cycle", after: "election", set: ["disk.time=5"] })).toHaveLength(3);
+  expect(listProblems({ nemesisInterval: "1s", set: ["disk.time=5"] })).toHaveLength(2);
   expect(listProblems({ nemesis: "kill", faults: "x.yaml" })).toEqual([
     "--faults x.yaml cannot be combined with --nemesis kill (a schedule names all its faults, so leave these out of nemesis)",
   ]);
@@ -256,7 +245,7 @@ test("timing, target, election and parameters configure the faults, and are reje
 
 test("the fault configuration can be read back from config.json", () => {
   const config = addHeader(
-    configOf({ nemesis: "delay,clock", schedule: "mix", set: ["clock.skews=bump", "clock.offset=5..10"] }),
+    configOf({ nemesis: "delay,clock", nemesisInterval: "1s", set: ["clock.skews=bump", "clock.offset=5..10"] }),
   );
   expect(parseConfigFile(JSON.stringify(config))).toEqual({ ok: true, value: config });
 });

@@ -1,7 +1,11 @@
 /** Plans tests of the reference store from options as a suite writes them. */
 
+import type { TimedFault } from "../../nemesis/fault.js";
 import { type GivenOptions, normalizeOptions } from "../../src/config/options.js";
 import { type PlannedTest, planTest } from "../../src/config/plan.js";
+import { createPlan } from "../../src/config/plans/choose-plan.js";
+import { wrapSchedule } from "../../src/config/plans/written-plan.js";
+import { listFaults } from "../../src/core/trial.js";
 import type { ParseResult } from "../../src/core/test-spec.js";
 import { REFERENCE, reference } from "../../src/reference/reference.js";
 
@@ -24,3 +28,12 @@ export function listProblems(options: object): readonly string[] {
   const planned = plan(options, 1);
   return planned.ok ? [] : planned.problems;
 }
+
+/** The faults of the trials that can be named before the run. */
+export const listKnownFaults = (planned: PlannedTest) => listFaults(createPlan(planned).known);
+
+/** The same test with this schedule. */
+export const withFaults = (planned: PlannedTest, faults: readonly TimedFault[]): PlannedTest => ({
+  ...planned,
+  written: [wrapSchedule(faults, planned.test.timeLimitMs)],
+});

@@ -6,25 +6,37 @@ import { expect, test } from "vitest";
 import { findShortestSeries } from "../../src/batch/shrink/fewer-trials.js";
 import { loadDatabase } from "../../src/config/load.js";
 import { type PlannedTest, requirePlan, withOptions } from "../../src/config/plan.js";
-import { RandomTrials } from "../../src/config/random-trials.js";
+import { createPlan } from "../../src/config/plans/choose-plan.js";
 import { runTest } from "../../src/config/run-test.js";
-import { joinTrials, splitIntoTrials, type TimedTrial } from "../../src/run/trial.js";
+import type { Step, Trial } from "../../src/core/trial.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { planReference } from "./plan-test.js";
 
-const RAFT = { mode: "raft", nodes: 3, simulate: true, trials: "random", nemesis: "partition,kill,pause" };
+const RAFT = { mode: "raft", nodes: 3, simulate: true, random: true, nemesis: "partition,kill,pause" };
 
-/** The trials on a cluster with this failover time, where these kinds have no effect. */
-function drawAll(planned: PlannedTest, failoverMs: number | null, idle: readonly string[] = []): TimedTrial[] {
-  const [source, trials] = [new RandomTrials(planned), [] as TimedTrial[]];
-  for (let ms = 0, trial = source.next(0); trial !== null; trial = source.next(ms)) {
-    const forMs = trial.until === undefined || failoverMs === null ? trial.forMs : failoverMs;
-    const effective = trial.faults.map(({ fault }) => fault.f).filter((kind) => !idle.includes(kind));
-    source.learn(trial, { canGoOn: true, forMs, tookMs: forMs, failoverMs, effective });
-    trials.push(trial);
-    ms += forMs;
+/** A step, with the name of its part of the trial. `isFollowed`: the next one begins before the cluster has recovered. */
+type DrawnStep = Step & { readonly name: string; readonly isFollowed: boolean };
+
+/** The steps on a cluster with this failover time, where these kinds have no effect. */
+function drawAll(planned: PlannedTest, failoverMs: number | null, idle: readonly string[] = []): DrawnStep[] {
+  const trials = createPlan(planned).trials({ leader: null });
+  const drawn: DrawnStep[] = [];
+  let elapsedMs = 0;
+  for (let next = trials.next(); next.done !== true; ) {
+    const { name, steps } = next.value;
+    const results = steps.map((step, i) => {
+      const forMs = step.until === undefined || failoverMs === null ? step.forMs : failoverMs;
+      drawn.push({ ...step, name: name.split(", then ")[i]!, isFollowed: i < steps.length - 1 });
+      elapsedMs += forMs;
+      return {
+        forMs,
+        failoverMs,
+        effective: step.faults.map(({ fault }) => fault.f).filter((kind) => !idle.includes(kind)),
+      };
+    });
+    next = trials.next({ steps: results, elapsedMs });
   }
-  return trials;
+  return drawn;
 }
 
 async function planStore(definition: object, options: object, seed = 1): Promise<PlannedTest> {
@@ -32,7 +44,7 @@ async function planStore(definition: object, options: object, seed = 1): Promise
   const client = () => ({ read: method, write: method, acquireLock: method, releaseLock: method, renewLock: method });
   const loaded = await loadDatabase({ name: "store", start: { command: "store" }, client, ...definition }, ".");
   if (!loaded.ok) throw new Error(loaded.problems.join("; "));
-  return requirePlan(withOptions(loaded.value, { network: "links", trials: "random", ...options }), seed);
+  return requirePlan(withOptions(loaded.value, { network: "links", random: true, ...options }), seed);
 }
 
 test("faults last in relation to the failover time that was measured", () => {
@@ -54,9 +66,9 @@ test("a leader that is not replaced is waited for once, and a fixed one never", 
 test("a long run has the situations that matter in a replicated log", () => {
   const trials = drawAll(planReference({ ...RAFT, nemesis: `${RAFT.nemesis},remove`, timeLimit: 60 }, 1), 200);
   const names = trials.map(({ name }) => name).join("\n");
-  for (const name of [/^leader isolated$/m, /during many writes/, /, during recovery/, /^remove and /m, / and kill/])
+  for (const name of [/^leader isolated$/m, /during many writes/, /^remove and /m, / and kill/])
     expect(names).toMatch(name);
-  expect(trials.at(-1)?.isHurried).toBeUndefined();
+  expect(trials.some(({ isFollowed }) => isFollowed)).toBe(true);
 });
 
 test("a kind without an effect is drawn less", () => {
@@ -90,7 +102,7 @@ test("with leases, one node is soon paused for several of them", async () => {
 
 test("where leases are renewed, one client is soon cut off for several of them", async () => {
   const options = { nemesis: "partition,delay", workload: "lock", set: { "workload.lease": 3000 } };
-  const trials = drawAll(await planStore({}, options), 10).slice(0, 3);
+  const trials = drawAll(await planStore({}, options), 10).slice(0, 5);
   const faults = trials.flatMap((trial) => trial.faults).filter(({ forMs }) => forMs >= 9000);
   expect(trials.map(({ name }) => name)).toContain("partition of one client for long");
   expect(JSON.stringify(faults)).toContain("client:");
@@ -99,10 +111,10 @@ test("where leases are renewed, one client is soon cut off for several of them",
 test("data is destroyed only in one minority, and a store in memory never loses two nodes at once", async () => {
   const campaign = { withFaults: ["wipe"], withoutFaults: ["kill-all"] };
   const trials = drawAll(await planStore({ campaign }, { nemesis: "kill,pause,wipe", timeLimit: 200 }), 10);
-  const listHit = ({ faults }: TimedTrial, kinds: readonly string[]) =>
+  const listHit = ({ faults }: DrawnStep, kinds: readonly string[]) =>
     faults.flatMap(({ fault }) => (kinds.includes(fault.f) && "who" in fault ? fault.who : []));
   expect(new Set(trials.flatMap((trial) => listHit(trial, ["wipe"]))).size).toBe(1);
-  for (const trial of trials) expect(listHit(trial, ["kill", "wipe"]).length).toBeLessThan(trial.isHurried ? 1 : 2);
+  for (const trial of trials) expect(listHit(trial, ["kill", "wipe"]).length).toBeLessThan(trial.isFollowed ? 1 : 2);
 });
 
 test("a run measures the failover time of its cluster", async () => {
@@ -116,13 +128,16 @@ test("a run measures the failover time of its cluster", async () => {
   expect(await measure("800..900")).toBeGreaterThan(700);
 });
 
-test("a patient client waits through a whole fault, while the others time out", async () => {
+test("a waiting client waits through a whole fault, while the others time out", async () => {
   const planned = planReference(
     { simulate: true, nodes: 1, rate: 50, timeLimit: 4, faults: "at 1s pause n1 for 2s" },
     1,
   );
-  const schedule = { ...planned.schedule, trials: [{ name: "paused", atMs: 0, timeoutMs: 100, patient: [0] }] };
-  const { history } = await runTest({ ...planned, schedule }, { out: null });
+  const written = planned.written!.map((trial) => ({
+    ...trial,
+    steps: [{ ...trial.steps[0]!, timeoutMs: 100, waitingClients: [0] }],
+  }));
+  const { history } = await runTest({ ...planned, written }, { out: null });
   const listSlow = (isSlow: (ms: number, type: string) => boolean) =>
     history.operations
       .filter((op) => isSlow((op.completedTime! - op.invokedTime) / 1e6, op.type))
@@ -139,22 +154,19 @@ test("--like and --faults repeat the trials that a run has drawn", async () => {
     const lines = readFileSync(join(dir, out, "latest/history.jsonl"), "utf8").split("\n");
     return lines.filter((line) => line.includes('"f":"trial"')).map((line) => JSON.parse(line).value.name);
   };
-  const drawn = await run("a", `${store} --nemesis partition,kill,pause --trials random --time-limit 5`);
+  const drawn = await run("a", `${store} --nemesis partition,kill,pause --random --time-limit 5`);
   expect(drawn.length).toBeGreaterThan(2);
   expect([await run("b", "--like a/latest"), await run("c", `${store} --faults a/latest`)]).toEqual([drawn, drawn]);
   rmSync(dir, { recursive: true });
 });
 
 test("the shortest series has only the trials that a violation needs", async () => {
-  const base = planReference(RAFT, 1);
-  const { schedule, timeLimitMs } = joinTrials(
-    "abcdefgh".split("").map((name) => ({ name, atMs: 0, forMs: 9, faults: [] })),
-  );
-  const nameTrials = (one: PlannedTest) => splitIntoTrials(one).reduce((all, { name }) => all + name, "");
+  const planned = planReference(RAFT, 1);
+  const trials = "abcdefg".split("").map((name): Trial => ({ name, steps: [{ faults: [], forMs: 9 }] }));
+  const nameTrials = ({ written }: PlannedTest) => written!.map(({ name }) => name).join("");
   const shorten = async (needed: RegExp) => {
-    const planned = { ...base, test: { ...base.test, timeLimitMs }, schedule };
     const reproduces = async (one: PlannedTest) => needed.test(nameTrials(one));
-    const found = await findShortestSeries({ planned, last: 6, reproduces, isOver: () => false });
+    const found = await findShortestSeries({ planned, trials, reproduces, isOver: () => false });
     return found && nameTrials(found);
   };
   expect(await Promise.all([/g/, /d.*g/, /b/, /h/].map(shorten))).toEqual(["g", "dg", "b", null]);

@@ -3,12 +3,24 @@
 import { expect, test } from "vitest";
 import { loadDatabase } from "../../src/config/load.js";
 import { type PlannedTest, requirePlan, withOptions } from "../../src/config/plan.js";
-import { splitIntoTrials } from "../../src/run/trial.js";
-import { listProblems, planReference } from "./plan-test.js";
+import { createPlan } from "../../src/config/plans/choose-plan.js";
+import { listFaults, sumDurations, type Trial } from "../../src/core/trial.js";
+import { listKnownFaults, listProblems, planReference } from "./plan-test.js";
 
-const listNames = (planned: PlannedTest): readonly string[] => splitIntoTrials(planned).map(({ name }) => name);
-const listUntested = ({ schedule }: PlannedTest): readonly string[] =>
-  (schedule.untested ?? []).map(({ what, why }) => `${what}: ${why}`);
+/** The trials of a run whose baseline has this leader, and what it leaves out. */
+function unfold(planned: PlannedTest, leader: string | null = null) {
+  const plan = createPlan(planned).trials({ leader });
+  const trials: Trial[] = [];
+  for (let next = plan.next(); ; next = plan.next({ steps: [], elapsedMs: 0 })) {
+    if (next.done === true) return { trials, untested: [...next.value, ...(planned.test.nemesis.omitted ?? [])] };
+    trials.push(next.value);
+  }
+}
+
+const listNames = (planned: PlannedTest, leader?: string): readonly string[] =>
+  unfold(planned, leader).trials.map(({ name }) => name);
+const listUntested = (planned: PlannedTest): readonly string[] =>
+  unfold(planned).untested.map(({ what, why }) => `${what}: ${why}`);
 
 async function planStore(definition: object, options: object = { trials: "all" }, seed = 1): Promise<PlannedTest> {
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
@@ -23,7 +35,7 @@ test("the seed varies the order and the timing of the trials, but not which ther
     const plans = Array.from({ length: 20 }, (_, seed) => planReference(options, seed));
     expect(new Set(plans.map((one) => listNames(one).toSorted().join())).size).toBe(1);
     expect(new Set(plans.map((one) => listNames(one).join())).size).toBeGreaterThan(10);
-    expect(new Set(plans.map(({ schedule }) => schedule.faults[0]?.atMs)).size).toBeGreaterThan(10);
+    expect(new Set(plans.map((one) => listKnownFaults(one)[0]?.atMs)).size).toBeGreaterThan(10);
   }
 });
 
@@ -32,17 +44,17 @@ test.each(["0.5s", "3s", "15s", "5m"])(
   (timeLimit) => {
     const planned = planReference({ nemesis: "partition,kill", timeLimit });
     expect(listNames(planned)).toEqual(expect.arrayContaining(["leader isolated", "leader down"]));
-    const trials = splitIntoTrials(planned);
-    expect(trials.reduce((ms, { forMs }) => ms + forMs, 0)).toBe(planned.test.timeLimitMs);
-    for (const { faults, forMs } of trials)
-      for (const fault of faults) expect(fault.atMs + fault.forMs).toBeLessThan(forMs);
+    const { trials } = unfold(planned);
+    expect(sumDurations(trials)).toBe(planned.test.timeLimitMs);
+    for (const { faults, forMs } of trials.flatMap(({ steps }) => steps))
+      for (const fault of faults) expect(fault.atMs + fault.forMs).toBeLessThanOrEqual(forMs);
   },
 );
 
-test("trials that do not fit into the time are listed, and time that is left gets random faults", () => {
+test("trials that do not fit into the time are listed, and time that is left gets drawn faults", () => {
   expect(listUntested(planReference({ nemesis: "partition" }))).toContain("n3 isolated: no time; add --trials all");
   const long = planReference({ nemesis: "partition", timeLimit: "2m" });
-  expect([listUntested(long), listNames(long)]).toEqual([[], expect.arrayContaining(["random faults"])]);
+  expect([listUntested(long), listNames(long)]).toEqual([[], expect.arrayContaining(["partition"])]);
 });
 
 test("without a leader, the whole plan hits every node, and says which faults the store does not promise to survive", async () => {
@@ -59,8 +71,8 @@ test("without a leader, the whole plan hits every node, and says which faults th
 
 test("a store that keeps its data in memory never loses more than a minority", async () => {
   const planned = await planStore({ campaign: { withoutFaults: ["kill-all"] } });
-  for (const { faults } of splitIntoTrials(planned))
-    expect(faults.flatMap(({ fault }) => (fault.f === "kill" ? fault.who : [])).length).toBeLessThan(2);
+  for (const trial of unfold(planned).trials)
+    expect(listFaults([trial]).flatMap(({ fault }) => (fault.f === "kill" ? fault.who : [])).length).toBeLessThan(2);
   expect(listUntested(planned)).toContain("all nodes killed: excluded by campaign.withoutFaults");
 });
 
@@ -73,15 +85,11 @@ test("a fault that the database promises to survive is a trial", async () => {
   expect(listNames(await planStore({ campaign: { withFaults: ["wipe"] } }))).toContain("wipe");
 });
 
-test("users choose trials by name, leave some out, and add their own", () => {
+test("users choose trials by name, and leave some out", () => {
   const choose = (trials: unknown) => listNames(planReference({ nodes: 3, trials })).toSorted();
   expect(choose("leader isolated")).toEqual(["leader isolated"]);
-  expect(choose("paused, two down: at 0s kill n1,n2 for 1s")).toEqual([
-    "leader paused",
-    "one follower paused",
-    "two down",
-  ]);
-  expect(choose(["all nodes", "not killed", { mine: "at 1s pause n2 for 1s" }])).toEqual(["all nodes stopped", "mine"]);
+  expect(choose("paused")).toEqual(["leader paused", "one follower paused"]);
+  expect(choose(["all nodes", "not killed"])).toEqual(["all nodes stopped"]);
   expect(choose("not all nodes")).toEqual(choose("all").filter((name) => !name.includes("all nodes")));
   expect(listUntested(planReference({ trials: "not slow" }))).toContain("slow links: left out by --trials");
 });
@@ -92,15 +100,32 @@ test.each([
     /^invalid value for --trials: "leeder" \(expected all, or a part of: no fault, leader isolated/,
   ],
   [{ trials: "not all" }, /^--trials not all leaves no trial/],
-  [{ trials: "mine: at 0s kill n9 for 1s" }, /^trial "mine": .*n9/],
-  [{ trials: "mine: at 0s kill n1" }, /^trial "mine": kill has no end/],
-  [{ trials: "all", nemesis: "kill", target: "all" }, /^--trials cannot be combined with --target all/],
-  [{ trials: "all", faults: "at 1s kill n1" }, /^--trials cannot be combined with --faults/],
+  [{ trials: "all", random: true }, /^--trials all cannot be combined with --random/],
+  [{ trials: "all", faults: "at 1s kill n1" }, /^--faults .* cannot be combined with --trials all/],
 ])("%j is refused", (options, problem) => {
   expect(listProblems(options)).toEqual(expect.arrayContaining([expect.stringMatching(problem)]));
 });
 
-test("faults are drawn as one trial if an option or a setting says how", () => {
-  for (const more of [{ nemesisInterval: "1s" }, { target: "leader" }, { set: "partition.shapes=bridge" }])
-    expect(listNames(planReference({ nemesis: "partition", ...more }))).toEqual(["scheduled faults"]);
+test("with an interval, the faults are one trial, and a fault of each kind begins in every interval", () => {
+  const planned = planReference({ nemesis: "partition,kill", nemesisInterval: "2s", timeLimit: "10s" });
+  const steps = unfold(planned).trials.map((trial) =>
+    trial.steps.map(({ faults }) => faults.map(({ fault }) => fault.f).join()),
+  );
+  expect(steps).toEqual([Array.from({ length: 5 }, () => "partition,kill")]);
+});
+
+test("a kind with settings is drawn from them", () => {
+  const faults = listKnownFaults(planReference({ nemesis: "partition", set: "partition.shapes=bridge" }));
+  expect(new Set(faults.map(({ fault }) => fault.f === "partition" && fault.shape))).toEqual(new Set(["bridge"]));
+});
+
+test("a leader that only the baseline finds gets the trials of a leader, and without one every node gets them", async () => {
+  const planned = await planStore({}, { trials: "long partition" });
+  expect(listNames(planned, "n2").toSorted()).toEqual(["long partition of leader", "long partition of one follower"]);
+  expect(listNames(planned).toSorted()).toEqual(["n1", "n2", "n3"].map((node) => `long partition of ${node}`));
+  const byRole = await planStore({}, { trials: "leader paused" });
+  expect([listNames(byRole, "n2"), listNames(byRole).toSorted()]).toEqual([
+    ["leader paused"],
+    ["n1 paused", "n2 paused", "n3 paused"],
+  ]);
 });

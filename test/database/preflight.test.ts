@@ -8,6 +8,7 @@ import type { ReachableCluster } from "../../src/database/preflight/check-defini
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import { type DatabaseClient, type DatabaseDefinition, DefiniteError } from "../../src/database/definition.js";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
+import { createPlan } from "../../src/config/plans/choose-plan.js";
 import type { GivenOptions } from "../../src/config/options.js";
 import { requirePlan, withOptions } from "../../src/config/plan.js";
 import type { StartContext } from "../../src/core/database.js";
@@ -97,7 +98,7 @@ async function runStore(store: Store, flags: GivenOptions = {}) {
   const start = (context: StartContext) => time.advanceUntil(connectClients(cluster, database.chosen, context));
   const warnings: string[] = [];
   const result = await run(
-    { ...planned, database: { ...database, start } },
+    { ...planned, plan: createPlan(planned), database: { ...database, start } },
     {
       out: dir,
       allowVacuous: flags["allowVacuous"] === true,
@@ -367,7 +368,7 @@ test("a store that answers a missing key and a failure alike is accused only if 
 test("such a store does not pass if a key vanishes", async () => {
   const loses = failsAlike((path) => path.endsWith("k0"));
   const { status, because } = await runStore(onBoth(loses, { http: alike("absentOrFailed") }));
-  expect([status, because]).toEqual(["invalid", expect.stringMatching(/fails to read back .*no value, or a failure/)]);
+  expect([status, because]).toEqual(["invalid", expect.stringMatching(/serves no read .*no value, or a failure/)]);
 });
 
 test("a follower of such a store that has no values is not said to refuse reads for certain", () =>
@@ -477,7 +478,10 @@ test("a store that breaks on a value of the preflight does not pass, and a warni
     return isBroken ? [500, "cannot apply"] : keepTexts()(data, request);
   };
   const { status, warnings } = await runStore(onBoth(breaks));
-  expect([status, warnings]).toEqual(["unknown", expect.stringMatching(/now fail .*500 cannot apply/)]);
+  expect([status, warnings]).toEqual([
+    "unknown",
+    expect.stringMatching(/no write succeeded any more .*500 cannot apply/),
+  ]);
 });
 
 const refuses =

@@ -10,8 +10,8 @@ import { defineTest, etcd, faults, runTest, type Test, workloads } from "../../s
 async function plan(given: Test) {
   const loaded = await loadTest(given, ".");
   if (!loaded.ok) throw new Error(loaded.problems.join("; "));
-  const { test: spec, schedule } = requirePlan(loaded.value, 1);
-  return { spec, schedule, origin: loaded.value.origin };
+  const { test: spec, written } = requirePlan(loaded.value, 1);
+  return { spec, written, origin: loaded.value.origin };
 }
 
 test("every parameter of a fault is a setting with the same words", () => {

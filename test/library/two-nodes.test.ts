@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import { requireDatabase } from "../../src/config/load.js";
 import { requirePlan, withOptions } from "../../src/config/plan.js";
+import { listKnownFaults } from "../config/plan-test.js";
 
 test.each(["reference", "mysql"])("two nodes of %s are partitioned in the shapes that two nodes have", async (name) => {
-  const { schedule } = requirePlan(withOptions(await requireDatabase(name), { nodes: "2", nemesis: "partition" }));
-  expect(schedule.faults.length).toBeGreaterThan(0);
+  const planned = requirePlan(withOptions(await requireDatabase(name), { nodes: "2", nemesis: "partition" }));
+  expect(listKnownFaults(planned).length).toBeGreaterThan(0);
 });

@@ -35,7 +35,6 @@ test("the report contains the last part of each node's standard error", () => {
     settings: {},
     description: [],
     logs: "end",
-    hasOwnClient: true,
   } as const;
   const logs = readNodeLogs(dir, { nodes: ["n0", "n1", "n2"], database });
   expect(logs[0]).toEqual({ node: "n0", text: "starting\nready", isComplete: true });

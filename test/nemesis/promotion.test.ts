@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createInjector } from "../../nemesis/inject/injector.js";
 import type { System } from "../../nemesis/system.js";
-import { drawSchedule } from "../../nemesis/schedule/schedule.js";
+import { drawSchedule } from "./draw-schedule.js";
 
 /** A system with a leader; n3 cannot be promoted. */
 function createSystem(first: string): System & { current: string } {
@@ -62,17 +62,9 @@ test("impossible promotions are reported as unsupported, and change nothing", as
 
 test("a drawn promotion lists all nodes in its own order, because the leader is not known yet", () => {
   const nodes = ["n1", "n2", "n3"];
-  const drawn = drawSchedule({
-    kinds: ["promote"],
-    partitions: [],
-    nodes,
-    seed: 1,
-    durationMs: 60_000,
-    intervalMs: 5_000,
-    hasLeader: true,
-  });
-  if (!drawn.ok) throw new Error(drawn.problems.join());
-  const orders = drawn.faults.map(({ fault }) => (fault.f === "promote" ? fault.who.join() : ""));
+  const orders = drawSchedule(["promote"], 12, { nodes }).map(({ fault }) =>
+    fault.f === "promote" ? fault.who.join() : "",
+  );
   expect(orders.length).toBeGreaterThan(5);
   expect(new Set(orders).size).toBeGreaterThan(2);
   for (const order of orders) expect(order.split(",").toSorted()).toEqual(nodes);

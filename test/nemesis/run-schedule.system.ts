@@ -4,7 +4,7 @@ import { readGroupState } from "../../nemesis/host/process-group.js";
 import { createInjector } from "../../nemesis/inject/injector.js";
 import { runSchedule, type ScheduleEvent, type FaultOutcome } from "../../nemesis/run-schedule.js";
 import { isolate } from "../../nemesis/schedule/grudge.js";
-import { drawSchedule } from "../../nemesis/schedule/schedule.js";
+import { drawSchedule } from "./draw-schedule.js";
 import { CLIENTS, type System } from "../../nemesis/system.js";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
 import { waitUntil } from "./network/peers.js";
@@ -44,21 +44,19 @@ const isEffective = ({ begun, effective }: FaultOutcome): boolean => begun && ef
 /** Runs a drawn schedule and checks the order and times of its events. */
 async function runDrawnSchedule(cluster: ExternalCluster, drawSeed: number): Promise<readonly FaultOutcome[]> {
   const kinds = ["partition", "kill", "pause", "delay"] as const;
-  const options = { kinds, partitions: ["one", "bridge", "leader"], nodes, durationMs: 4_000 } as const;
-  const schedule = drawSchedule({ ...options, seed: drawSeed, intervalMs: 1_500, hasLeader: true });
-  if (!schedule.ok) throw new Error(schedule.problems.join());
+  const faults = drawSchedule(kinds, 2, { nodes, shapes: ["one", "bridge", "leader"], seed: drawSeed });
   const events: { readonly event: ScheduleEvent; readonly ms: number }[] = [];
   const startedAt = performance.now();
   const result = await runSchedule({
-    schedule: schedule.faults,
+    schedule: faults,
     system: cluster.system,
     startedAt,
     onEvent: (event) => events.push({ event, ms: performance.now() - startedAt }),
   });
   expect(result.errors).toEqual([]);
   expect(result.broken).toEqual([]);
-  expect(result.outcomes.map(({ id }) => id)).toEqual(schedule.faults.map(({ id }) => id));
-  for (const { id, atMs, forMs } of schedule.faults) {
+  expect(result.outcomes.map(({ id }) => id)).toEqual(faults.map(({ id }) => id));
+  for (const { id, atMs, forMs } of faults) {
     const [begin, end, ...more] = events.filter(({ event }) => event.id === id);
     // How late an event may be depends on the machine; the next test uses virtual time.
     expect([begin!.event.phase, end!.event.phase, more.length]).toEqual(["begin", "end", 0]);

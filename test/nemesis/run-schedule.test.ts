@@ -4,7 +4,7 @@ import type { Fault, TimedFault } from "../../nemesis/fault.js";
 import { isolate } from "../../nemesis/schedule/grudge.js";
 import { createInjector } from "../../nemesis/inject/injector.js";
 import type { System, Target } from "../../nemesis/system.js";
-import { drawSchedule } from "../../nemesis/schedule/schedule.js";
+import { drawSchedule } from "./draw-schedule.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { createNoOpSystem } from "./no-op-system.js";
 import { VirtualTime } from "./virtual-time.js";
@@ -33,20 +33,18 @@ function createInstantSystem(): System {
 
 test("if operations take no time, every fault begins and ends to the millisecond", async () => {
   const kinds = ["partition", "kill", "pause", "delay"] as const;
-  const options = { kinds, partitions: ["one"], nodes: ["n1", "n2"], durationMs: 60_000 } as const;
-  const schedule = drawSchedule({ ...options, seed, intervalMs: 5_000, hasLeader: true });
-  if (!schedule.ok) throw new Error(schedule.problems.join());
+  const faults = drawSchedule(kinds, 10, { nodes: ["n1", "n2"], shapes: ["one"], hasLeader: false, seed });
   const time = new VirtualTime();
   const events = new Map<string, number>();
   const running = runSchedule({
-    schedule: schedule.faults,
+    schedule: faults,
     system: createInstantSystem(),
     injector: { time },
     onEvent: ({ id, phase }) => events.set(`${id} ${phase}`, time.nowMs()),
   });
   expect((await time.advanceUntil(running)).broken).toEqual([]);
-  expect(schedule.faults.length).toBeGreaterThan(8);
-  for (const { id, atMs, forMs } of schedule.faults) {
+  expect(faults.length).toBeGreaterThan(8);
+  for (const { id, atMs, forMs } of faults) {
     expect([events.get(`${id} begin`), events.get(`${id} end`)], id).toEqual([atMs, atMs + forMs]);
   }
 });
@@ -129,4 +127,27 @@ test("two faults that are due at once do not both change the files of a node", a
   const injector = createInjector({ ...system, targets: [{ ...system.targets[0]!, wipe: async () => ++wipes }] });
   await Promise.all([1, 2].map(() => injector.inject({ f: "wipe", who: ["n1"] })));
   expect(wipes).toBe(1);
+});
+
+test("a leader that is unknown for a while and then the same is no election", async () => {
+  const time = new VirtualTime();
+  const leader = async () => (time.nowMs() > 100 && time.nowMs() < 200 ? null : "n1");
+  const values: object[] = [];
+  const running = runSchedule({
+    schedule: [
+      {
+        id: "f1",
+        atMs: 0,
+        forMs: 600,
+        after: "election",
+        withinMs: 500,
+        fault: { f: "partition", shape: "one", grudge: { n1: ["n2"] } },
+      },
+    ],
+    system: { ...createNoOpSystem(), leader },
+    injector: { time },
+    onEvent: ({ value }) => values.push(value),
+  });
+  await time.advanceUntil(running);
+  expect(values[0]).not.toHaveProperty("after");
 });

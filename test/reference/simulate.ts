@@ -2,6 +2,8 @@
 
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
+import type { Time } from "../../nemesis/time.js";
+import { createPlan } from "../../src/config/plans/choose-plan.js";
 import type { ClusterClients, RunnableTest } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import type { TestSpec } from "../../src/core/test-spec.js";
@@ -9,19 +11,22 @@ import { describeClients } from "../../src/reference/reference.js";
 import { configureStore, type StoreConfig } from "../../src/reference/settings.js";
 import { SimulatedCluster, type SimulatedClusterOptions } from "../../src/reference/simulated-cluster.js";
 import { HistoryWriter } from "../../src/run/history-writer.js";
-import { runPhases } from "../../src/run/phases.js";
+import { runPlan } from "../../src/run/run-plan.js";
 
 export interface SimulationSettings extends Pick<SimulatedClusterOptions, "network"> {
   /** Called before the clients start, for faults that are not in the schedule. */
   readonly prepare?: (cluster: SimulatedCluster, history: HistoryWriter) => void;
   /** Changes how clients use the cluster. */
-  readonly wrap?: (clients: ClusterClients, history: HistoryWriter) => ClusterClients;
+  readonly wrap?: (clients: ClusterClients, history: HistoryWriter, time: Time) => ClusterClients;
   /** Default: what the settings of the test configure. */
   readonly store?: Pick<StoreConfig, "nodes" | "protocol" | "datacenters">;
 }
 
 /** The configuration of the reference store in this test. */
 export const storeOf = (test: TestSpec): StoreConfig => configureStore(test.database.settings, test, []);
+
+/** The faults of `prepare` begin at once, so there is no calm in which to measure. */
+const skipBaseline = async () => ({ services: [], failed: [], failAbsent: [], rate: null, leader: null });
 
 /** The history of a simulated run, unchecked. */
 export async function simulateEvents(
@@ -34,8 +39,13 @@ export async function simulateEvents(
   const history = new HistoryWriter(null, { listener: (event) => events.push(event), time: cluster.time });
   const { signal } = new AbortController();
   const control = { journal: NO_UNDO_JOURNAL, signal, endTrials: signal, observer: SILENT_OBSERVER };
-  const clients = wrap(describeClients({ ...store, timeoutMs }, cluster), history);
+  const clients = wrap(describeClients({ ...store, timeoutMs }, cluster), history, cluster.time);
   prepare?.(cluster, history);
-  await cluster.drive(runPhases({ ...runnable, cluster, clients, history, ...control }));
+  await cluster.drive(
+    runPlan(
+      { ...runnable, plan: createPlan(runnable), cluster, clients, history, ...control },
+      prepare && skipBaseline,
+    ),
+  );
   return events;
 }

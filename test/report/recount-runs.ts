@@ -14,9 +14,16 @@ type Settings = Partial<Test<never>>;
 const ASYNCHRONOUS = { writeQuorum: 0, replicationDelay: "0..80" } as const;
 const NAIVE = { ...ASYNCHRONOUS, set: { failover: "naive" } } as const;
 
+/** Instead of the drawn faults. */
+const KILLS_OF_LEADER = {
+  nemesis: undefined,
+  nemesisInterval: undefined,
+  faults: "at 1s kill leader for 600ms; at 2s kill leader for 600ms; at 3s kill leader for 600ms",
+} as const;
+
 const SETTINGS: readonly Settings[] = [
   { ...ASYNCHRONOUS, readFrom: "any" },
-  { ...NAIVE, workload: workloads.uniqueRegister({ keys: 20 }), target: "leader", replicationDelay: "200..400" },
+  { ...NAIVE, ...KILLS_OF_LEADER, workload: workloads.uniqueRegister({ keys: 20 }), replicationDelay: "200..400" },
   { mode: "quorum", readQuorum: 1, writeQuorum: 1, workload: "unique-register" },
   { ...ASYNCHRONOUS, readFrom: "any", workload: "list-append" },
   {
@@ -28,12 +35,12 @@ const SETTINGS: readonly Settings[] = [
   { mode: "gossip", expect: ["linearizable", "converges"] },
   { isolation: "read-committed", workload: "rw-register", expect: ["serializable"] },
   { mode: "abd", bug: "abd-no-write-back", replicationDelay: "0..60" },
-  { ...NAIVE, workload: "list-append", target: "leader" },
+  { ...NAIVE, ...KILLS_OF_LEADER, workload: "list-append" },
   { mode: "raft", bug: "raft-no-read-index" },
   { isolation: "snapshot-isolation", workload: "list-append", expect: ["serializable"] },
   { mode: "sequencer", expect: ["linearizable"] },
   NAIVE,
-  { mode: "raft", target: "leader", workload: "unique-register", rate: 30 },
+  { mode: "raft", workload: "unique-register", rate: 30 },
   { mode: "quorum", datacenters: "eu=2,us=1", wanDelay: "eu-us=80", workload: "unique-register" },
   { workload: "bank", concurrency: 4 },
   { workload: "unique-register", readFrom: "any", writeQuorum: 2, replicationDelay: "0..400", timeout: 3000 },

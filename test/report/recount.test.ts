@@ -12,8 +12,11 @@ test("a recount from the history agrees with every figure, title, sentence and a
 }, 300_000);
 
 test("replicas whose lists differ only after a long common beginning are recounted too", async () => {
-  const load = { simulate: true, nodes: 3, timeLimit: "4s", rate: 200, workload: "list-append", seed: 1025 } as const;
-  const faults = { nemesis: ["kill"], nemesisInterval: "1s", target: "leader" } as const;
+  const load = { simulate: true, nodes: 3, timeLimit: "4s", rate: 200, workload: "list-append", seed: 8 } as const;
+  const faults = {
+    faults:
+      "at 138ms kill leader for 509ms; at 986ms after write kill leader for 523ms; at 1859ms after write kill leader for 670ms; at 2976ms after write kill leader for 424ms",
+  } as const;
   const store = { writeQuorum: 0, replicationDelay: "0..80", set: { failover: "naive" } } as const;
   expect(await recountRun({ ...load, ...faults, ...store })).toContain("diverged replicas");
 });

@@ -248,11 +248,14 @@ function checkTitle(found: Found): void {
         call !== read && call.begin < read.end && writesOf(call, key).some((one) => equal(one, readsOf(read, key)[0])),
     );
   const reads = proof.filter((call) => readsOf(call, key).length > 0).sort((a, b) => a.end - b.end);
+  // An earlier read shows that the only write of the value had taken effect, although it was not acknowledged yet.
+  const wasReadBefore = (read: Call, write: Call): boolean =>
+    sourcesOf(read).length === 1 && reads.some((early) => early.end < write.begin && equal(early.value, read.value));
   const misses = (read: Call, write: Call): boolean =>
     write.type === "ok" &&
     writesOf(write, key).length > 0 &&
     write.end < read.begin &&
-    sourcesOf(read).every(({ end }) => end < write.begin);
+    (sourcesOf(read).every(({ end }) => end < write.begin) || wasReadBefore(read, write));
   if (checker === "converges" || (checker === "durable" && missed === null)) {
     const dumps = new Map(
       calls.filter(({ f, type }) => f === "dump" && type === "ok").map(({ node, value }) => [node, value]),

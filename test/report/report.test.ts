@@ -82,7 +82,7 @@ test("convergence is not measured if no replica was read", async () => {
 });
 
 test("an inconclusive run reports the reason and what to change", async () => {
-  const reason = "Inconclusive: fault f1 (partition) had no effect (0 bytes held).";
+  const reason = "fault f1 (partition) had no effect (0 bytes held).";
   const input = {
     ...KINDS.valid,
     verdict: samples.runVerdict(
@@ -90,7 +90,7 @@ test("an inconclusive run reports the reason and what to change", async () => {
       reason,
       [
         samples.verdict("valid", "linearizable", "All 5 keys are linearizable."),
-        samples.verdict("unknown", "not-vacuous", reason),
+        { ...samples.verdict("unknown", "not-vacuous", reason), role: "evidence" },
       ],
       ["linearizable", "not-vacuous"],
     ),

@@ -18,8 +18,6 @@ function header(): Omit<RunConfig, "id"> {
   };
 }
 
-const schedule = { format: 1, faults: [] } as const;
-
 test("run IDs sort by time and contain the settings", () => {
   expect(formatRunId(new Date("2026-01-02T03:04:05.678Z"), ["register", "reference", "no-faults", "s7"])).toBe(
     "20260102T030405Z-register-reference-no-faults-s7",
@@ -28,7 +26,7 @@ test("run IDs sort by time and contain the settings", () => {
 
 test("two runs in the same second have separate directories, and latest points to the newer one", () => {
   const out = join(freshDir(), "deep", "runs");
-  const names = [1, 2, 3].map(() => createRun(out, header(), "same", schedule).config.id);
+  const names = [1, 2, 3].map(() => createRun(out, header(), "same").config.id);
   expect(names).toEqual(["same", "same-2", "same-3"]);
   expect(readlinkSync(join(out, "latest"))).toBe("same-3");
   expect(readConfig(join(out, "same-2"))).toEqual({ ok: true, value: { ...header(), id: "same-2" } });
@@ -38,7 +36,7 @@ test("an existing directory named latest is not replaced", () => {
   const out = freshDir();
   mkdirSync(join(out, "latest"));
   writeFileSync(join(out, "latest", "precious"), "");
-  createRun(out, header(), "a", schedule);
+  createRun(out, header(), "a");
   expect(readdirSync(join(out, "latest"))).toEqual(["precious"]);
 });
 
@@ -55,7 +53,7 @@ test("a file is written completely or not at all", () => {
 
 test("an invalid verdict file counts as missing", () => {
   const out = freshDir();
-  const { dir } = createRun(out, header(), "a", schedule);
+  const { dir } = createRun(out, header(), "a");
   expect(readVerdict(dir)).toBe(null);
   for (const text of ["", "{", '{"status":"perhaps","verdicts":[]}', "null"]) {
     writeFileSync(join(dir, "verdict.json"), text);
@@ -65,8 +63,7 @@ test("an invalid verdict file counts as missing", () => {
 
 test("runs are listed newest first, without other directories", () => {
   const out = freshDir();
-  for (const id of ["20260101T000000Z-a", "20260103T000000Z-c", "20260102T000000Z-b"])
-    createRun(out, header(), id, schedule);
+  for (const id of ["20260101T000000Z-a", "20260103T000000Z-c", "20260102T000000Z-b"]) createRun(out, header(), id);
   mkdirSync(join(out, "not-a-run"));
   expect(listRuns(out).map(({ id }) => id[15] === "Z" && id.slice(-1))).toEqual(["c", "b", "a"]);
   expect(listRuns(join(out, "nowhere"))).toEqual([]);

@@ -16,7 +16,7 @@ const {
   peers: list,
 } = parseArgs({ options: { name: option, port: option, data: option, peers: option } }).values;
 const has = (defect, node = name) => process.env.DEFECT === defect && name === node;
-const isEventual = process.env.EVENTUAL !== undefined || has("never-catches-up");
+const isEventual = process.env.EVENTUAL !== undefined || has("never-catches-up") || has("repairs-only-at-restart");
 const peers = has("never-joins", "n3") || list === "" ? [] : list.split(",").map((peer) => peer.split("=")[1]);
 const log = `${data}/log`;
 const isRestarted = existsSync(log);
@@ -128,7 +128,11 @@ async function write(key, value) {
   await askMajority("store", key, [counter + 1, `${name} ${process.pid} ${writes}`, value]);
 }
 
-if (isEventual && !has("never-catches-up"))
+// It sends its whole state only when it starts.
+if (has("repairs-only-at-restart"))
+  for (const ms of isRestarted ? [500, 1500, 3000] : [])
+    setTimeout(() => Promise.allSettled(peers.map((peer) => call(peer, ["merge", [...state]]))), ms);
+else if (isEventual && !has("never-catches-up"))
   setInterval(() => Promise.allSettled(peers.map((peer) => call(peer, ["merge", [...state]]))), 300);
 
 let served = 0;
@@ -145,6 +149,7 @@ const server = createServer(async (incoming, response) => {
     if ((has("only-one-serves") && name !== "n1") || (has("unreadable-after-restart") && isRestarted))
       return reply(500);
     const key = has("confuses-keys") ? incoming.url.slice(-1) : incoming.url.slice("/kv/".length);
+    if (has("dies-of-large-values") && body.length > 10_000) panic();
     if (incoming.method === "PUT") return reply(200, await write(key, JSON.parse(body)));
     const value = await read(key);
     return reply(value === null ? 404 : 200, value);

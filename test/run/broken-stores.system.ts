@@ -3,6 +3,7 @@
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import type { TrialTable } from "../../src/report/trial-table.js";
 import { freshDir } from "../cli/kvtest.js";
 import { createProject, DEFECTS, listExitCodes, runInProject, testDefect } from "./broken-stores.js";
 
@@ -38,6 +39,16 @@ describe.concurrent("without a dump, and although later writes use the same slot
     const { exitCode, output } = await runTest(`${ISOLATE}, expect: [converges]`, { DEFECT: "never-catches-up" });
     expect(exitCode, output).toBe(1);
     expect(output).toMatch(/New writes reached every replica, and this did not change in [\d.]+ s; to allow more/);
+  });
+
+  test("replicas that diverge in a partition fail in its row, although a later restart repairs them", async () => {
+    const trials = "run: { trials: [n3 isolated, restart after many writes] }, expect: [converges]";
+    const { exitCode, output, verdict } = await runTest(trials, { DEFECT: "repairs-only-at-restart" });
+    expect(exitCode, output).toBe(1);
+    expect(output).toContain('after the trial "n3 isolated"');
+    const { columns, rows } = JSON.parse(verdict).table as TrialTable;
+    const column = columns.findIndex(({ name }) => name === "reads agree");
+    expect(rows.map(({ cells }) => cells[column]?.text)).toEqual(["no", "yes"]);
   });
 
   test("a follower that catches up converges", async () => {

@@ -8,7 +8,7 @@ import { listClients } from "../../nemesis/fault.js";
 import { runTest } from "../../src/index.js";
 import { describeFault } from "../../src/report/fault-text.js";
 import { freshDir } from "../cli/kvtest.js";
-import { listProblems, planReference } from "../config/plan-test.js";
+import { listKnownFaults, listProblems, planReference } from "../config/plan-test.js";
 
 test.each([
   ["isolate client:0", "client:0 cut off from n1, n2 and n3, both ways"],
@@ -16,7 +16,7 @@ test.each([
   ["partition n1,client:0 | n2,n3,client:1", expect.stringContaining("client:0 does not hear n2 and n3")],
   ["delay client:2 latency=1s", "6 links of client:2 delayed by 1000 ms"],
 ])("a schedule can name a client: %s", (statement, description) => {
-  const { faults } = planReference({ nodes: 3, faults: `at 1s ${statement} for 1s` }).schedule;
+  const faults = listKnownFaults(planReference({ nodes: 3, faults: `at 1s ${statement} for 1s` }));
   expect(faults.map(({ fault }) => describeFault(fault))).toEqual([description]);
 });
 
@@ -30,14 +30,9 @@ test.each([
   expect(listProblems({ faults: `at 1s ${statement} for 1s` }).join()).toContain(problem);
 });
 
-test("drawn faults hit clients only with --target client, and then also if there is only one node", () => {
-  const draw = (options: object) =>
-    planReference({ nemesis: "partition,delay", nemesisInterval: "1s", ...options }).schedule.faults.map(
-      ({ fault }) => listClients(fault).length,
-    );
-  expect(new Set(draw({}))).toEqual(new Set([0]));
-  expect(new Set([...draw({ target: "client" }), ...draw({ target: "client", nodes: 1 })])).toEqual(new Set([1]));
-  expect(listProblems({ nemesis: "kill", target: "client" }).join()).toContain("a client cannot be hit by these");
+test("drawn faults hit no single client if the workload has no leases", () => {
+  const faults = listKnownFaults(planReference({ nemesis: "partition,delay", nemesisInterval: "1s" }));
+  expect(new Set(faults.map(({ fault }) => listClients(fault).length))).toEqual(new Set([0]));
 });
 
 test("only the client that is cut off fails, and the cluster counts as available", async () => {

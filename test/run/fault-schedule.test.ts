@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { readScript } from "../../nemesis/index.js";
-import { findUnsupportedFaults } from "../../src/config/fault-schedule.js";
+import { findUnsupportedFaults } from "../../src/config/plans/choose-plan.js";
 import { planReference } from "../config/plan-test.js";
 
 /** The reasons why this mode does not support the faults. */
@@ -9,7 +9,7 @@ function problemsOf(mode: string, script: string): readonly string[] {
   const { nodes, timeLimitMs } = test;
   const faults = readScript(script, { nodes, durationMs: timeLimitMs });
   if (!faults.ok) throw new Error(faults.problems.map(({ text }) => text).join("; "));
-  return findUnsupportedFaults(test, database.support, faults.faults);
+  return findUnsupportedFaults({ test, database }, faults.faults);
 }
 
 test("faults after an election or at the leader require a mode that has one", () => {

@@ -1,7 +1,7 @@
 /** Partitions of a store in which only links with n1 have traffic. The schedule is drawn without this information. */
 
 import { expect, test } from "vitest";
-import { createSchedule } from "../../src/config/fault-schedule.js";
+import { createPlan } from "../../src/config/plans/choose-plan.js";
 import { runTest } from "../../src/config/run-test.js";
 import { planReference } from "../config/plan-test.js";
 
@@ -15,20 +15,17 @@ test("a partition of idle links is moved to links with traffic, so that it takes
       mode: "leader",
       nodes: "3",
       nemesis: "partition",
-      schedule: "intervals",
+      nemesisInterval: "1.7s",
+      set: "partition.shapes=bridge,one",
       timeLimit: "5",
       rate: "100",
       simulate: true,
     };
     const planned = planReference(flags, seed);
     // Drawn as for an external database, whose topology is unknown.
-    const schedule = createSchedule(
-      planned.test,
-      { campaign: {}, support: { ...planned.database.support, hub: undefined } },
-      ".",
-    );
-    if (!schedule.ok) throw new Error(schedule.problems.join("; "));
-    const { verdict, history } = await runTest({ ...planned, schedule: schedule.value.schedule }, { out: null });
+    const database = { ...planned.database, support: { ...planned.database.support, hub: undefined } };
+    const written = createPlan({ ...planned, database }).known;
+    const { verdict, history } = await runTest({ ...planned, written }, { out: null });
     expect([seed, verdict.status, verdict.because]).toEqual([seed, "valid", expect.any(String)]);
     redrawn += history.faults.filter(({ value }) => JSON.stringify(value).includes('"redrawn"')).length;
   }

@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { TimedFault } from "../../nemesis/index.js";
+import { listFaults, type Trial } from "../../src/core/trial.js";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
 
 interface FaultLine {
@@ -17,7 +18,7 @@ const faultsIn = (dir: string): readonly FaultLine[] =>
     .map((line) => JSON.parse(line) as FaultLine);
 
 const planIn = (dir: string): readonly TimedFault[] =>
-  (JSON.parse(readFileSync(join(dir, "faults.json"), "utf8")) as { faults: readonly TimedFault[] }).faults;
+  listFaults((JSON.parse(readFileSync(join(dir, "faults.json"), "utf8")) as { trials: readonly Trial[] }).trials);
 
 /** A low rate, because only the times of the faults matter. */
 const CALM = "--nodes 3 --time-limit 2.5 --rate 50 --concurrency 4 --set fsync=off --allow-vacuous".split(" ");

@@ -36,5 +36,5 @@ test("unsupported faults are rejected before the start, with the supported ones"
     "--nodes",
     "2",
   ]);
-  expect([crowded.exitCode, crowded.stderr]).toEqual([254, expect.stringContaining("needs at least 3 nodes")]);
+  expect([crowded.exitCode, crowded.stderr]).toEqual([254, expect.stringContaining("requires at least 3 nodes")]);
 });

@@ -49,7 +49,6 @@ test("a log that is a link, a named pipe or behind a link is not read", () => {
     settings: {},
     description: [],
     logs: "failures",
-    hasOwnClient: false,
   } as const;
   const config = { nodes: ["n1", "n2", "n3"], database };
   expect(readNodeLogs(dir, config)).toEqual([{ node: "n1", text: "panic: own", isComplete: false }]);

@@ -13,6 +13,9 @@ import { simulateEvents } from "../reference/simulate.js";
 
 const SMALL = { simulate: true, nodes: 3, rate: 60, concurrency: 6 };
 
+/** The time of the latest event of `runStore`. */
+let latestNs = 0;
+
 /** `isBroken`: whether a node refuses an operation, given the events of the nemesis so far. */
 async function runStore(
   isBroken: (node: string, f: string, events: readonly HistoryEvent[], key: string | null) => boolean,
@@ -26,7 +29,10 @@ async function runStore(
   const events = await simulateEvents(planned, {
     wrap(clients, history) {
       const seen: HistoryEvent[] = [];
-      history.listen((event) => isOpEvent(event) || seen.push(event));
+      history.listen((event) => {
+        latestNs = event.time;
+        if (!isOpEvent(event)) seen.push(event);
+      });
       const openDirect: typeof clients.open = (node, mapping) => {
         const client = (clients.openDirect ?? clients.open)(node, mapping);
         return {
@@ -82,7 +88,7 @@ test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
   [
     "has a node that no longer reads",
     (node, f, events) => node === "n1" && f === "read" && hasEnded("kill", events),
-    /^invalid: .*"n2 down", n1 fails to read back/,
+    /^invalid: .*"n2 down", n1 serves no read/,
   ],
   ["has a node that never accepts writes", (node, f) => node === "n2" && f === "write", /^valid/],
   ["has a node that never serves", (node) => node === "n2", /^unknown: .*n2 served no operation.*clientNodes/],
@@ -108,14 +114,12 @@ test("a store whose leader has moved is not accused if its definition sends all 
 });
 
 test("a store that recovers slowly passes, unless the user allows less time", async () => {
-  // Each operation that the restarted node refuses takes virtual time.
-  const slow = () => {
-    let refused = 0;
-    return (node: string, _: string, events: readonly HistoryEvent[]) =>
-      node === "n2" && hasEnded("kill", events) && refused++ < 600;
+  const slow = (node: string, _: string, events: readonly HistoryEvent[]): boolean => {
+    const restart = events.find((event) => !isOpEvent(event) && event.f === "kill" && event.phase === "end");
+    return node === "n2" && restart !== undefined && latestNs < restart.time + 10e9;
   };
-  expect(await runStore(slow())).toMatch(/^valid/);
-  expect(await runStore(slow(), { recoveryTimeout: "2s" })).toMatch(/^invalid: 2 s after .*--recovery-timeout/);
+  expect(await runStore(slow)).toMatch(/^valid/);
+  expect(await runStore(slow, { recoveryTimeout: "2s" })).toMatch(/^invalid: 2 s after .*--recovery-timeout/);
 });
 
 test("a trial that names the leader hits the node that leads at that time", async () => {
@@ -137,23 +141,34 @@ test("a trial that names the leader hits the node that leads at that time", asyn
   expect(hit.size).toBeGreaterThan(1);
 });
 
-test("every key of a trial is read back before the next one, and all keys after a restart of all nodes", async () => {
+test("the keys of a trial are read back before the next one, with a sample of the older keys, and all keys at the end", async () => {
   const { history } = await runTest(planReference({ ...SMALL, trials: "isolated, all nodes killed" }, 2), {
     out: null,
   });
-  const trials = readRunRecord(history)!.trials.slice(0, -1);
-  expect(trials.map(({ name }) => name)).toContain("all nodes killed");
+  const { trials } = readRunRecord(history)!;
   const listKeys = (from: number, to: number) =>
-    new Set(
-      history.operations.filter((op) => from < op.invoked && op.invoked < to && op.f !== "dump").map(({ key }) => key),
-    );
-  for (const [i, { name, stopped, to }] of trials.entries()) {
-    const from = name === "all nodes killed" ? 0 : (trials[i - 2]?.to ?? 0);
-    const used = trials
-      .slice(0, i + 1)
-      .flatMap((one) => (one.from >= from ? [...listKeys(one.from, one.stopped)] : []));
-    expect(listKeys(stopped, to), name).toEqual(new Set(used));
+    new Set(history.operations.filter(({ invoked }) => from < invoked && invoked < to).map(({ key }) => key));
+  for (const { name, from, stopped, to } of trials.slice(0, -1)) {
+    const own = listKeys(from, stopped);
+    const older = [...listKeys(0, from)].filter((key) => !own.has(key));
+    const read = [...listKeys(stopped, to)];
+    expect(read, name).toEqual(expect.arrayContaining([...own]));
+    expect(read.length - own.size, name).toBe(Math.min(20, older.length));
   }
+  expect(listKeys(trials.at(-1)!.stopped, Infinity)).toEqual(listKeys(0, Infinity));
+});
+
+test("the trial of a follower never hits the leader, whichever node leads", async () => {
+  const leaders = new Set<unknown>();
+  for (let seed = 1; seed <= 12; seed++) {
+    const options = { ...SMALL, mode: "raft", rate: 20, concurrency: 3, trials: "one follower paused" };
+    const events = (await simulateEvents(planReference(options, seed))).filter((event) => !isOpEvent(event));
+    const at = events.findIndex(({ f }) => f === "pause");
+    const leader = events.slice(0, at).findLast(({ f }) => f === "leader")?.value;
+    leaders.add(leader);
+    expect((events[at]!.value as { nodes: readonly string[] }).nodes, `seed ${seed}`).not.toContain(leader);
+  }
+  expect(leaders).toContain("n3");
 });
 
 test("the reference store passes the whole plan", async () => {

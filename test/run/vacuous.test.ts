@@ -9,15 +9,15 @@ import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import { type Fault, FAULT_KINDS, type System } from "../../nemesis/index.js";
+import { createPlan } from "../../src/config/plans/choose-plan.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import type { TestCluster } from "../../src/core/test-cluster.js";
-import type { FaultSchedule } from "../../src/core/test-spec.js";
 import { describeClients } from "../../src/reference/reference.js";
 import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
 import { HistoryWriter } from "../../src/run/history-writer.js";
 import { createJudgeOptions } from "../../src/run/judge-options.js";
-import { runPhases } from "../../src/run/phases.js";
-import { planReference } from "../config/plan-test.js";
+import { runPlan } from "../../src/run/run-plan.js";
+import { planReference, withFaults } from "../config/plan-test.js";
 import { FAULTS, createNoOpSystem, nodes } from "../nemesis/no-op-system.js";
 import { storeOf } from "../reference/simulate.js";
 
@@ -25,7 +25,7 @@ import { storeOf } from "../reference/simulate.js";
 async function runWith(fault: Fault, system?: System): Promise<(allowVacuous: boolean) => RunVerdict> {
   const planned = planReference({ mode: "leader", nodes: "2", timeLimit: "2", rate: "100", simulate: true });
   const config = { ...planned.test, ...storeOf(planned.test) };
-  const schedule: FaultSchedule = { format: 1, faults: [{ id: "f1", atMs: 300, forMs: 500, fault }] };
+  const plan = createPlan(withFaults(planned, [{ id: "f1", atMs: 300, forMs: 500, fault }]));
   const cluster = new SimulatedCluster({ nodes: config.nodes, protocol: config.protocol, seed: config.seed });
   const testCluster: TestCluster = {
     nodes: cluster.nodes,
@@ -45,9 +45,9 @@ async function runWith(fault: Fault, system?: System): Promise<(allowVacuous: bo
     observer: SILENT_OBSERVER,
   };
   await cluster.drive(
-    runPhases({
+    runPlan({
       ...planned,
-      schedule,
+      plan,
       cluster: testCluster,
       clients: describeClients(config, cluster),
       history: journal,

@@ -29,6 +29,10 @@ test("--fail-fast ends at the first violation, reverts the faults, and still che
     .split("\n");
   const last = JSON.parse(lines.at(-2) ?? "{}") as { time: number; f: string };
   expect(last.time / 1e9, "long before the time limit").toBeLessThan(30);
-  expect(last.f, "the replicas are still read").toBe("replicas");
+  expect(
+    lines.findLast((line) => line.includes('"f":"replicas"')),
+    "the replicas are still read",
+  ).toBeDefined();
+  expect(last.f).toBe("final-reads");
   expect(listProcesses(out)).toEqual([]);
 });

@@ -55,7 +55,7 @@ async function learn(ports: readonly number[], lines: Pasted<string>, clientNode
     return client;
   };
   const tryShapes = async () => {
-    const { untested = [], changed } = (await preflight(definition, SHAPE_NAMES)).data!;
+    const { untested, changed } = (await preflight(definition, SHAPE_NAMES)).data!;
     return { untested: untested.map(({ what }) => what), changed };
   };
   return { definition, open, tryShapes };

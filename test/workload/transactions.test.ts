@@ -24,7 +24,10 @@ const configOf = ({
 }): Workload => WORKLOADS.get(workload)!(options);
 
 /** With the defaults of a run. */
-const startWorkload = ({ generator, final, mapping, keysOf }: Workload, parameters: WorkloadParameters) => ({
+const startWorkload = (
+  { generator, readBack, final = readBack, mapping, keysOf }: Workload,
+  parameters: WorkloadParameters,
+) => ({
   main: generator!(parameters),
   final: (keys: readonly string[]) => final?.(keys, parameters) ?? emptyGenerator,
   mapping: mapping ?? null,

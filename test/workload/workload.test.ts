@@ -12,7 +12,7 @@ type RegisterName = "register" | "unique-register";
 type RegisterOptions = NonNullable<Parameters<typeof workloads.uniqueRegister>[0]>;
 
 function create(name: RegisterName, options: RegisterOptions = {}, seed = 1, concurrency = 10) {
-  const { generator, final } = (name === "register" ? workloads.register : workloads.uniqueRegister)(options);
+  const { generator, readBack: final } = (name === "register" ? workloads.register : workloads.uniqueRegister)(options);
   const parameters = { seed, concurrency };
   return { main: generator!(parameters), final: (keys: readonly string[]) => final!(keys, parameters) };
 }

@@ -12,7 +12,6 @@ import type { Hazard } from "../../core/database.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import { hideInJson } from "../../core/secrets.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
-import { splitIntoTrials } from "../../run/trial.js";
 import {
   type CampaignBudget,
   openShardFile,
@@ -309,9 +308,8 @@ class ShardRun {
     const dir = failure.dir === null ? again?.dir : join(dirname(this.#file), failure.dir);
     const recorded = dir ? readRecordedTest(dir) : null;
     if (again !== null) this.#removeFolder(again);
-    if (recorded?.ok !== true) return;
-    const { timeLimitMs } = recorded.value.test;
-    const planned = { ...drawn.test, test: { ...drawn.test.test, timeLimitMs }, schedule: recorded.value.schedule };
+    const trials = recorded?.ok === true ? recorded.value.written : null;
+    if (trials === null) return;
     const isOver = (): boolean => signal.aborted || this.#spentMs >= untilMs;
     const withSeed = (one: PlannedTest, offset: number): PlannedTest =>
       test.simulated ? { ...one, test: { ...one.test, seed: (seed + offset) % 2 ** 32 } } : one;
@@ -336,13 +334,13 @@ class ShardRun {
       best = { runs: tries, recurred: shown.length, ...shown[0]! };
       return true;
     };
-    await findShortestSeries({ planned, last: failure.trial, reproduces, isOver });
+    await findShortestSeries({ planned: drawn.test, trials: trials.slice(0, failure.trial + 1), reproduces, isOver });
     const kept = best && (test.simulated ? await runSeries(best.test, true) : best.ended);
     if (signal.aborted) return;
     const shortest = best &&
       kept && {
-        trials: splitIntoTrials(best.test).map(({ name }) => name),
-        of: splitIntoTrials(planned).length,
+        trials: best.test.written!.map(({ name }) => name),
+        of: trials.length,
         command: kept.like!,
       };
     const index = this.#progress.findIndex((one) => one.test === test);

@@ -12,7 +12,6 @@ import { checkerForWorkload } from "../../../checker/judge.js";
 import { createDraw, type LabelledDraw, pickOne } from "../../../nemesis/schedule/draw.js";
 import type { LoadedTest } from "../../config/load.js";
 import {
-  DRAW_OPTIONS,
   TEST_OPTIONS,
   type GivenOptions,
   normalizeOptions,
@@ -93,7 +92,7 @@ const spreadEvenly =
 const NOTHING_PROMISED = "the database promises nothing with these options: say what to check with --expect";
 
 /** Options of a definition's `run` that are only suggestions. */
-const SUGGESTED = ["workload", "nodes", "rate", "timeLimit", "trials", ...Object.keys(DRAW_OPTIONS)];
+const SUGGESTED = ["workload", "nodes", "rate", "timeLimit", "trials", "nemesisInterval"];
 
 /** Trying every workload and fault takes as long as a short simulation, and many seeds have the same cluster. */
 type Remembered<T> = WeakMap<LoadedTest, Map<string, T>>;
@@ -267,9 +266,7 @@ class Draft {
     if (kinds.length === 0) return null;
     if (given === undefined && kinds.length > 1) this.#optional = kinds;
     this.#options = { ...this.#options, nemesis: kinds.join(",") };
-    // These ask for one schedule at random times instead.
-    if (!Object.keys(DRAW_OPTIONS).some((name) => this.#has(name)))
-      this.#options = { ...this.#options, trials: this.#options["trials"] ?? "random" };
+    if (!this.#has("nemesisInterval") && !("trials" in this.#options)) this.#options = { ...this.#options, random: "" };
     // The first word is the usual one, such as SIGKILL.
     for (const [param, words] of faults.flatMap(({ params }) => Object.entries<readonly string[]>(params))) {
       const some = this.#pick(`usual/${param}`) < 0.5 ? words.slice(0, 1) : drawSome(words, 0.5, this.#pick, param);

@@ -169,4 +169,4 @@ function measureExercised(config: JudgedHistory["config"], history: History): Ex
   };
 }
 
-const RESTARTING: readonly string[] = FAULT_KINDS.filter((kind) => definitionOf(kind).halts === "down");
+const RESTARTING: readonly string[] = FAULT_KINDS.filter((kind) => definitionOf(kind).stopsNodes === true);

@@ -1,10 +1,11 @@
 /** What `kvtest shrink` reduces: nodes, faults and their durations, the time limit, clients, rate and keys. */
 
 import { type Arbitrary, constant, integer, record, subarray, tuple } from "fast-check";
-import type { TimedFault } from "../../../nemesis/index.js";
 import { type PlannedTest, restoreTest } from "../../config/plan.js";
-import { keepFaults } from "../../config/trials.js";
+import { createPlan } from "../../config/plans/choose-plan.js";
+import { limitTime } from "../../config/plans/written-plan.js";
 import type { TestSpec } from "../../core/test-spec.js";
+import { changeFaults, listFaults, sumDurations } from "../../core/trial.js";
 import { restrictToNodes } from "./fewer-nodes.js";
 
 export interface Candidate {
@@ -28,7 +29,10 @@ const FAULT_MIN_MS = 20;
 /** The shortest run that is tried, in tenths of a second. */
 const TENTHS_MIN = 5;
 
-const tenthsOf = ({ timeLimitMs }: TestSpec): number => Math.max(TENTHS_MIN, Math.ceil(timeLimitMs / 100));
+const tenthsOf = (planned: PlannedTest): number =>
+  Math.max(TENTHS_MIN, Math.ceil(sumDurations(createPlan(planned).known) / 100));
+
+export const listPlannedFaults = (planned: PlannedTest) => listFaults(createPlan(planned).known);
 
 /** Ratio between consecutive rates. */
 const RATE_STEP = 1.5;
@@ -45,30 +49,30 @@ export const countKeys = ({ workload }: TestSpec): number | null =>
   workload.isBuiltIn && typeof workload.options["keys"] === "number" ? workload.options["keys"] : null;
 
 /** The candidate that leaves the test unchanged. */
-export const largestCandidate = ({ test, schedule }: PlannedTest): Candidate => ({
-  tenths: tenthsOf(test),
-  nodes: test.nodes.map((_, i) => i),
-  faults: schedule.faults.map((_, i) => i),
-  clients: test.concurrency,
-  rate: rateOf(test),
-  keys: countKeys(test),
-  sixteenths: schedule.faults.map(() => 16),
+export const largestCandidate = (planned: PlannedTest): Candidate => ({
+  tenths: tenthsOf(planned),
+  nodes: planned.test.nodes.map((_, i) => i),
+  faults: listPlannedFaults(planned).map((_, i) => i),
+  clients: planned.test.concurrency,
+  rate: rateOf(planned.test),
+  keys: countKeys(planned.test),
+  sixteenths: listPlannedFaults(planned).map(() => 16),
 });
 
 /**
  * All candidates that are not larger than the test. fast-check shrinks the fields in this order, so the first ones are
  * those that save the most time or make the result easier to understand.
  */
-export const candidates = ({ test, schedule }: PlannedTest): Arbitrary<Candidate> =>
+export const candidates = (planned: PlannedTest): Arbitrary<Candidate> =>
   record({
-    tenths: integer({ min: TENTHS_MIN, max: tenthsOf(test) }),
+    tenths: integer({ min: TENTHS_MIN, max: tenthsOf(planned) }),
     // No minimum length: with one, fast-check would never remove the last node. `applyCandidate` rejects an empty list.
-    nodes: subarray(test.nodes.map((_, i) => i)),
-    faults: subarray(schedule.faults.map((_, i) => i)),
-    clients: integer({ min: 1, max: test.concurrency }),
-    rate: between(0, rateOf(test)),
-    keys: between(1, countKeys(test)),
-    sixteenths: tuple(...schedule.faults.map(() => integer({ min: 1, max: 16 }))),
+    nodes: subarray(planned.test.nodes.map((_, i) => i)),
+    faults: subarray(listPlannedFaults(planned).map((_, i) => i)),
+    clients: integer({ min: 1, max: planned.test.concurrency }),
+    rate: between(0, rateOf(planned.test)),
+    keys: between(1, countKeys(planned.test)),
+    sixteenths: tuple(...listPlannedFaults(planned).map(() => integer({ min: 1, max: 16 }))),
   });
 
 const between = (min: number, max: number | null): Arbitrary<number | null> =>
@@ -91,23 +95,26 @@ export const isAtMost = (a: Candidate, b: Candidate): boolean =>
  * possible.
  */
 export function applyCandidate(planned: PlannedTest, candidate: Candidate): PlannedTest | null {
-  const { test, schedule } = planned;
+  const { test } = planned;
   const { faults, sixteenths, tenths, clients, rate, keys, nodes } = candidate;
-  const timeLimitMs = Math.min(test.timeLimitMs, tenths * 100);
-  const kept = faults.flatMap((index): readonly TimedFault[] => {
-    const fault = schedule.faults[index];
-    if (fault === undefined || fault.atMs >= timeLimitMs) return [];
-    const share = (sixteenths[index] ?? 16) / 16;
-    return [{ ...fault, forMs: share === 1 ? fault.forMs : Math.max(FAULT_MIN_MS, Math.round(share * fault.forMs)) }];
-  });
+  const ids = listPlannedFaults(planned).map(({ id }) => id);
+  const shortened = createPlan(planned).known.map((trial) =>
+    changeFaults(trial, (fault) => {
+      const index = ids.indexOf(fault.id);
+      if (!faults.includes(index)) return null;
+      const share = (sixteenths[index] ?? 16) / 16;
+      return { ...fault, forMs: share === 1 ? fault.forMs : Math.max(FAULT_MIN_MS, Math.round(share * fault.forMs)) };
+    }),
+  );
+  const written = limitTime(shortened, tenths * 100);
   const { workload } = test;
   const smaller: TestSpec = {
     ...test,
-    timeLimitMs,
+    timeLimitMs: sumDurations(written),
     concurrency: clients,
     rate: test.rate === null || rate === null ? test.rate : (ratesToTry(test.rate)[rate] ?? test.rate),
     workload: keys === null ? workload : { ...workload, options: { ...workload.options, keys } },
   };
-  const restored = restoreTest(planned.loaded, { test: smaller, schedule: keepFaults(schedule, kept) });
+  const restored = restoreTest(planned.loaded, { test: smaller, written });
   return restored.ok ? restrictToNodes(restored.value, nodes) : null;
 }

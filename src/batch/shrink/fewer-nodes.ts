@@ -4,14 +4,14 @@
  * majority.
  */
 
-import type { TimedFault } from "../../../nemesis/index.js";
 import { restrictFault } from "../../../nemesis/schedule/restrict-fault.js";
 import { type PlannedTest, restoreTest, withOptions } from "../../config/plan.js";
-import { keepFaults } from "../../config/trials.js";
+import { renameIfCalm } from "../../config/plans/written-plan.js";
+import { changeFaults, listRoles } from "../../core/trial.js";
 
 /** `kept`: indices into the nodes of the test. Returns null if the database cannot run with so few nodes. */
 export function restrictToNodes(planned: PlannedTest, kept: readonly number[]): PlannedTest | null {
-  const { test, schedule, database, loaded } = planned;
+  const { test, written, database, loaded } = planned;
   const { nodes } = test;
   const { fixedLeader, hub } = database.support;
   // The node that leads from the start must remain. A database that cannot adapt itself may rely on its first one.
@@ -23,16 +23,16 @@ export function restrictToNodes(planned: PlannedTest, kept: readonly number[]): 
   const names = new Map(remaining.map((node, i) => [node, `n${i + 1}`]));
   const set = database.restrict === undefined ? {} : database.restrict(remaining);
   if (set === null) return null;
-  const faults = schedule.faults.flatMap((timed): readonly TimedFault[] => {
-    const fault = restrictFault(timed.fault, names);
-    return fault === null ? [] : [{ ...timed, fault }];
-  });
-  const trials = schedule.trials?.map(({ leader = "", ...trial }) =>
-    names.has(leader) ? { ...trial, leader: names.get(leader)! } : trial,
+  const roles = new Map(listRoles(remaining.length).map((role) => [role, role]));
+  const trials = written?.map((trial) =>
+    changeFaults(trial, (timed) => {
+      const fault = restrictFault(timed.fault, trial.hasRoles === true ? roles : names);
+      return fault && { ...timed, fault };
+    }),
   );
   const fewer = restoreTest(withOptions(loaded, { set }), {
     test: { ...test, nodes: [...names.values()] },
-    schedule: keepFaults({ ...schedule, ...(trials && { trials }) }, faults),
+    written: trials?.map(renameIfCalm) ?? null,
   });
   return fewer.ok ? fewer.value : null;
 }

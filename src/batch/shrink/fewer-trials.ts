@@ -1,12 +1,12 @@
 /** Finds the shortest series of trials of a run that still shows its violation. */
 
 import type { PlannedTest } from "../../config/plan.js";
-import { joinTrials, splitIntoTrials, type TimedTrial } from "../../run/trial.js";
+import type { Trial } from "../../core/trial.js";
 
 export interface SeriesSearch {
   readonly planned: PlannedTest;
-  /** Index of the trial in which the violation showed. */
-  readonly last: number;
+  /** The trials of the run, up to the one in which the violation showed. */
+  readonly trials: readonly Trial[];
   /** Whether this test shows it. */
   readonly reproduces: (planned: PlannedTest) => Promise<boolean>;
   /** No further series is tried then. The first always is. */
@@ -19,17 +19,11 @@ const THINNED_MAX = 8;
 /** Tries the last 1, 2, 4, ... trials, and then leaves out single ones. Null: none of the series that were tried showed it. */
 export async function findShortestSeries({
   planned,
-  last,
+  trials: all,
   reproduces,
   isOver,
 }: SeriesSearch): Promise<PlannedTest | null> {
-  if (planned.schedule.trials === undefined) return (await reproduces(planned)) ? planned : null;
-  const toTest = (trials: readonly TimedTrial[]): PlannedTest => {
-    // A fault before the first write would have nothing to lose.
-    const { schedule, timeLimitMs } = joinTrials(trials.with(0, { writes: 1, ...trials[0]! }));
-    return { ...planned, test: { ...planned.test, timeLimitMs }, schedule };
-  };
-  const all = splitIntoTrials(planned).slice(0, last + 1);
+  const toTest = (written: readonly Trial[]): PlannedTest => ({ ...planned, written });
   let series = all.slice(-1);
   while (!(await reproduces(toTest(series)))) {
     if (series.length === all.length || isOver()) return null;

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { RunVerdict } from "../../../checker/judge.js";
-import { listFaultNames } from "../../config/fault-schedule.js";
+import { createPlan, listFaultNames } from "../../config/plans/choose-plan.js";
 import { type PlannedTest, restoreTest } from "../../config/plan.js";
 import { type RunTestOptions, runTest } from "../../config/run-test.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
@@ -52,9 +52,9 @@ export const shrinkInvalidRun = async (context: ShrinkContext): Promise<ShrinkRe
 
 async function shrinkInSimulation(context: ShrinkContext): Promise<ShrinkResult | null> {
   const { invalidRun, tries, stop } = context;
-  const { test, schedule, loaded } = invalidRun.plannedTest;
+  const { test, written, loaded } = invalidRun.plannedTest;
   // Only a database that can be simulated with these settings and faults accepts this.
-  const simulation = restoreTest(loaded, { test: { ...test, simulated: true }, schedule });
+  const simulation = restoreTest(loaded, { test: { ...test, simulated: true }, written });
   if (!simulation.ok) return null;
   const plannedTest = simulation.value;
   const attempts = tries ?? TRIES.simulated;
@@ -79,10 +79,10 @@ async function shrinkInRuns(context: ShrinkContext): Promise<ShrinkResult | null
   const { invalidRun, tries, stop, onCandidate } = context;
   const {
     test: { simulated: _, ...test },
-    schedule,
+    written,
     loaded,
   } = invalidRun.plannedTest;
-  const real = restoreTest(loaded, { test, schedule });
+  const real = restoreTest(loaded, { test, written });
   if (!real.ok) return null;
   const plannedTest = real.value;
   const attempts = tries ?? TRIES.real;
@@ -115,8 +115,8 @@ async function runAndDelete(context: ShrinkContext, one: PlannedTest): Promise<R
 }
 
 function runOnce({ invalidRun: { suite }, run }: ShrinkContext, planned: PlannedTest, seed: number, out: string) {
-  const { test, schedule } = planned;
-  const own = { ...test, seed, nemesis: { ...test.nemesis, faults: listFaultNames(schedule.faults) } };
+  const { test } = planned;
+  const own = { ...test, seed, nemesis: { ...test.nemesis, faults: listFaultNames(createPlan(planned).known) } };
   return runTest({ ...planned, test: own }, { ...run, suite, out });
 }
 

@@ -55,7 +55,7 @@ export async function shrinkTest(options: ShrinkOptions): Promise<ShrunkTest | n
     const smaller = applyCandidate(original, candidate);
     if (smaller === null) return true;
     // Different candidates can give the same test, for example if they differ only in faults that never start.
-    const name = JSON.stringify([smaller.test, smaller.schedule.faults]);
+    const name = JSON.stringify([smaller.test, smaller.written]);
     if (signal.aborted || seen.has(name)) return true;
     if (isCostly && notReproduced.some((other) => isAtMost(candidate, other))) return true;
     seen.add(name);

@@ -79,7 +79,7 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
       problem === undefined
         ? null
         : {
-            because: truncate(problem.because.replace(/^Inconclusive: /, ""), BECAUSE_MAX),
+            because: truncate(problem.because, BECAUSE_MAX),
             isFailure: problem.status === "invalid",
           },
     faults: faults.length,

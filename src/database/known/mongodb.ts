@@ -47,7 +47,7 @@ export const mongodb = defineKnownDatabase("mongodb", {
   },
   results: [
     { flags: "--nemesis partition,kill --nemesis-interval 12 --time-limit 30", found: null },
-    { flags: "--nemesis kill --target all", found: null },
+    { flags: '--trials "all nodes killed"', found: null },
     { flags: `--workload list-append ${FAILOVER}`, found: null },
     { flags: `--workload watch ${FAILOVER}`, found: null },
     { flags: `--set w=1 --expect linearizable ${FAILOVER}`, found: "acknowledged writes are lost at a failover" },

@@ -30,8 +30,8 @@ export const rabbitmq = defineKnownDatabase("rabbitmq", {
     partitions: setting("what nodes do after a partition (cluster_partition_handling)", ["autoheal", "pause_minority"]),
   },
   results: [
-    { flags: "--nemesis partition --target leader", found: null },
-    { flags: "--nemesis kill --target leader", found: null },
+    { flags: '--trials "leader isolated"', found: null },
+    { flags: '--trials "leader down"', found: null },
     {
       flags: '--set queue=classic --expect total-queue --faults "at 3s isolate leader for 14s" --time-limit 25',
       found: "acknowledged messages are lost",

@@ -98,7 +98,7 @@ const settings = {
 };
 
 const results = [
-  { flags: "--set failover=none --nemesis kill --target all", found: null },
+  { flags: '--set failover=none --trials "all nodes killed"', found: null },
   { flags: '--set failover=none --faults "at 4s damage n1 lose-unsynced"', found: null },
   {
     flags:
@@ -106,12 +106,12 @@ const results = [
     found: "acknowledged writes are lost at a power failure",
   },
   {
-    flags: "--expect linearizable --nemesis partition --target leader --nemesis-interval 10",
+    flags: "--expect linearizable --nemesis partition --set partition.shapes=leader --nemesis-interval 10",
     found: "acknowledged writes are lost",
   },
   { flags: "--expect linearizable --set failover=none,reads=any", found: "stale reads" },
   {
-    flags: "--workload lock --expect lock --nemesis partition --target leader --nemesis-interval 10",
+    flags: "--workload lock --expect lock --nemesis partition --set partition.shapes=leader --nemesis-interval 10",
     found: "two holders or repeated tokens",
   },
 ];

@@ -1,6 +1,6 @@
 /** Runs the preflight on a cluster that has just started, and decides whether the run goes on. */
 
-import type { DataCoverage, NodeExit } from "../../../checker/run/run-record.js";
+import type { NodeExit } from "../../../checker/run/run-record.js";
 import type { ShapeName } from "../../../checker/shapes.js";
 import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
 import type { StartContext } from "../../core/database.js";
@@ -8,10 +8,11 @@ import type { Endpoint } from "../../core/endpoint.js";
 import type { TestCluster } from "../../core/test-cluster.js";
 import type { DatabaseDefinition } from "../definition.js";
 import { findNodeAt } from "../../cluster/node-definition.js";
-import { PROBE_PREFIX } from "../../run/await-replicas.js";
+import { PROBE_PREFIX } from "../../run/prober.js";
 import type { ChosenDatabase } from "../configure.js";
 import { SHELL_IS_SLOW } from "../templates/shell.js";
 import { DefinitionError, type PreflightOptions, type PreflightResult, runPreflight } from "./preflight.js";
+import type { TriedShapes } from "./try-shapes.js";
 
 export type ReachableCluster = TestCluster & {
   endpointOf(node: string, client?: string): Endpoint;
@@ -57,6 +58,7 @@ export async function inspectCluster(
     findEndpoint: (url) => findEndpoint(cluster, definition, url),
     keyPrefix: `${keyPrefix}${PROBE_PREFIX}P`,
     ...options,
+    exits,
     time: cluster.time,
   }).finally(stopWatching);
   const [exit] = exits;
@@ -73,19 +75,20 @@ export async function checkDefinition(
   { definition, locate, cwd }: ChosenDatabase,
   { test, keyPrefix, observer, skipsPreflight = false, signal = new AbortController().signal }: StartContext,
   shapes: readonly ShapeName[],
+  isOneByOne: boolean,
 ): Promise<{
   readonly writers: readonly string[] | null;
   readonly unreadable: readonly string[];
   readonly exits: readonly NodeExit[];
   /** Null: the shapes were not tried. */
-  readonly data: DataCoverage | null;
+  readonly data: TriedShapes | null;
 }> {
   const skipped = { writers: null, unreadable: [], exits: [], data: null };
   const { client, shell, preflight = true, clientNodes = test.nodes, writeNodes } = definition;
   if (shell !== undefined) observer.warning(SHELL_IS_SLOW);
   // In a custom workload, the methods of a client may mean anything.
   if (!preflight || skipsPreflight || (client !== undefined && !test.workload.isBuiltIn)) return skipped;
-  const options = { cwd, keyPrefix, signal, shapes, isFresh: test.claims.includes("linearizable") };
+  const options = { cwd, keyPrefix, signal, shapes, isOneByOne, isFresh: test.claims.includes("linearizable") };
   const result = await inspectCluster(cluster, { definition, ...options }).catch((error: unknown) => {
     if (!signal.aborted) throw error;
     return null;

@@ -7,7 +7,7 @@
 import { stringify } from "yaml";
 import { isArray, isObject, type Json, sameJson } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
-import type { DataCoverage } from "../../../checker/run/run-record.js";
+import type { NodeExit } from "../../../checker/run/run-record.js";
 import type { ShapeName } from "../../../checker/shapes.js";
 import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
 import type { Time } from "../../../nemesis/time.js";
@@ -50,7 +50,7 @@ import {
   type Mistake,
   saysAbsent,
 } from "./corrections.js";
-import { tryShapes } from "./try-shapes.js";
+import { type TriedShapes, tryShapes } from "./try-shapes.js";
 
 export class DefinitionError extends UsageError {
   readonly mistake: Mistake;
@@ -82,6 +82,10 @@ export interface PreflightOptions {
   readonly time: Time;
   /** The shapes to try. Default: none. */
   readonly shapes?: readonly ShapeName[];
+  /** Whether the shapes are tried one after the other. Default: no. */
+  readonly isOneByOne?: boolean;
+  /** The nodes that have exited so far. Default: that cannot be seen. */
+  readonly exits?: readonly NodeExit[];
   /** Whether the test claims that a read returns the latest write. Default: no. */
   readonly isFresh?: boolean;
 }
@@ -107,7 +111,7 @@ export interface PreflightResult {
   /** What went wrong without being a mistake of the definition. */
   readonly warnings: readonly string[];
   /** Null: the preflight did not get to the shapes. */
-  readonly data: DataCoverage | null;
+  readonly data: TriedShapes | null;
 }
 
 /** Writes, reads back, reads a missing key, overwrites, and tries the other requests and the shapes. Rejects only if the signal is aborted. */
@@ -120,6 +124,9 @@ export const canTryRequests = (operations: readonly string[]): boolean =>
 const WAIT_MS = 15_000;
 /** For the other nodes, after one has shown that the request is right. */
 const GRACE_MS = 2000;
+const EXIT_MS = 150;
+/** A store is accused only if it accepts no write for as long as it may take to recover from a fault. */
+const WEDGED_MS = 30_000;
 /** For an acknowledgement, after a write has been stored without one. */
 const QUORUM_WAIT_MS = 8000;
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -207,7 +214,7 @@ class Preflight {
     isStale: false,
     slowestMs: 0,
     warnings: [] as string[],
-    data: null as DataCoverage | null,
+    data: null as TriedShapes | null,
   };
 
   constructor(options: PreflightOptions) {
@@ -254,29 +261,36 @@ class Preflight {
     await this.#tryCas(written);
     const nodes = listNodes(shown.filter(({ of }) => of.key === written.key));
     const reader = nodes.includes(written.writer) ? written.writer : nodes[0]!;
-    const { keyPrefix, shapes = [], isFresh = false } = this.#options;
+    const { keyPrefix, shapes = [], isFresh = false, isOneByOne = false } = this.#options;
     this.#result.data = await tryShapes(shapes, {
       templates: this.#templates,
       operations: this.#operations,
       keyPrefix,
       time: this.#time,
       isFresh,
+      isOneByOne,
+      findHarm: () => this.#findHarm(written.writer),
       missing: [...missing, ...(await this.#tryDelete(written, reader))],
       write: (operate) => this.#attempt(written.writer, operate),
       read: (operate, isDone) => this.#retry(() => this.#attempt(reader, operate), isDone),
     });
-    if (this.#result.data.untested?.length) await this.#checkSurvival(written.writer);
   }
 
-  /** A value that a store refuses may stay in its log, and block all that follows. */
-  async #checkSurvival(writer: string): Promise<void> {
+  /** A value may crash a node. One that a store refuses may stay in its log, and block all that follows. */
+  async #findHarm(writer: string): Promise<string | null> {
+    const { exits = [], isOneByOne = false } = this.#options;
     const nodes = [...new Set([writer, ...this.#clientNodes])];
     const write = (node: string) => this.#write({ ...this.#keyOf(node), key: `${this.#keyOf(node).key}z` });
     const first = await write(writer);
-    if (hasSucceeded(first)) return;
-    if ((await this.#repeat(nodes, write, { isDone: hasSucceeded, waitMs: GRACE_MS, graceMs: 0 })).some(hasSucceeded))
-      return;
-    this.#warn("writes worked until unusual keys and values were tried, and now fail (`shapes: []` sends none)", first);
+    const retry = () =>
+      this.#repeat(nodes, write, { isDone: hasSucceeded, waitMs: isOneByOne ? WEDGED_MS : GRACE_MS, graceMs: 0 });
+    const works = hasSucceeded(first) || exits.length > 0 || (await retry()).some(hasSucceeded);
+    // A follower gets the value a moment later, and its exit takes another moment to be seen.
+    if (isOneByOne) await sleep(EXIT_MS, this.#time);
+    const exit = exits.find(({ allowed }) => allowed === null);
+    if (exit === undefined)
+      return works ? null : `no write succeeded any more ("${shorten(errorMessage(first.error), 80)}")`;
+    return `${exit.node} exited (${exit.status})${exit.log.length === 0 ? "" : `; its log ends with: ${exit.log.slice(-3).join(" | ")}`}`;
   }
 
   /** Resolves with the reads of a missing key. */

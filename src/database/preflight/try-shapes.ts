@@ -2,7 +2,7 @@
 
 import type { Json } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
-import type { Finding } from "../../../checker/run/run-record.js";
+import type { Remark } from "../../../checker/run/run-record.js";
 import { type Shape, type ShapeName, SHAPES } from "../../../checker/shapes.js";
 import type { Time } from "../../../nemesis/time.js";
 import { shorten } from "../../core/exchange-text.js";
@@ -23,6 +23,10 @@ export interface TriedStore {
   readonly isFresh: boolean;
   /** Reads of keys that do not exist. */
   readonly missing: readonly (Attempt & { readonly of: { readonly key: string } })[];
+  /** Whether one shape is tried after the other, so that harm can be traced to one. That takes longer. */
+  readonly isOneByOne: boolean;
+  /** What is wrong with the store now, such as that a node has exited. Null: it works as before. */
+  readonly findHarm: () => Promise<string | null>;
   readonly write: (operate: Operate) => Promise<Attempt>;
   /** Repeats the attempt for a while, until it is done. */
   readonly read: (operate: Operate, isDone: (attempt: Attempt) => boolean) => Promise<Attempt>;
@@ -38,11 +42,15 @@ const CLIENTS = 4;
 /** No shape is begun after this time. */
 const WAIT_MS = 20_000;
 
+export interface TriedShapes {
+  readonly untested: readonly Remark[];
+  readonly changed: readonly Remark[];
+  /** What ended the attempts, and the shape that did it; that is null unless they were made one by one. Null: the store still works. */
+  readonly harm: { readonly shape: ShapeName | null; readonly why: string } | null;
+}
+
 /** A shape that is neither `untested` nor `changed` was kept, or is left to the run to judge. */
-export async function tryShapes(
-  names: readonly ShapeName[],
-  store: TriedStore,
-): Promise<{ readonly untested: readonly Finding[]; readonly changed: readonly Finding[] }> {
+export async function tryShapes(names: readonly ShapeName[], store: TriedStore): Promise<TriedShapes> {
   const deadlineMs = store.time.nowMs() + WAIT_MS;
   let count = 0;
   // A problem counts only if it repeats with other keys.
@@ -62,19 +70,32 @@ export async function tryShapes(
   };
   const problems = new Map<ShapeName, Problem | null>();
   const pending = names.values();
-  const work = async (): Promise<void> => {
-    for (const name of pending) problems.set(name, await judge(SHAPES[name]));
+  let harm = null as TriedShapes["harm"];
+  const lookForHarm = async (shape: ShapeName | null): Promise<void> => {
+    const found = await store.findHarm();
+    const why = shape === null ? found : `after ${describeSample(SHAPES[shape])} was sent, ${found}`;
+    if (found !== null) harm ??= { shape, why: why! };
   };
-  await Promise.all(Array.from({ length: CLIENTS }, work));
-  const list = (...kinds: readonly (Problem["kind"] | false)[]): readonly Finding[] =>
+  const work = async (): Promise<void> => {
+    for (const name of pending) {
+      problems.set(name, harm === null ? await judge(SHAPES[name]) : untested("the store no longer worked"));
+      if (harm === null && (store.isOneByOne || problems.get(name) !== null))
+        await lookForHarm(store.isOneByOne ? name : null);
+    }
+  };
+  await Promise.all(Array.from({ length: store.isOneByOne ? 1 : CLIENTS }, work));
+  if (harm === null && names.length > 0) await lookForHarm(null);
+  const list = (...kinds: readonly (Problem["kind"] | false)[]): readonly Remark[] =>
     names.flatMap((what) => {
       const problem = problems.get(what);
       return problem && kinds.includes(problem.kind) ? { what, why: problem.why } : [];
     });
-  return { untested: list("untested"), changed: list("changed", store.isFresh && "missing") };
+  return { untested: list("untested"), changed: list("changed", store.isFresh && "missing"), harm };
 }
 
 const sampleOf = ({ first, value }: Shape): Json => first ?? value?.(1) ?? 1;
+const describeSample = (shape: Shape): string =>
+  shape.pads === undefined ? `the value ${previewValue(sampleOf(shape))}` : `a key with ${previewValue(shape.pads[0])}`;
 const isWord = (text: string): boolean => /^\w+$/.test(text);
 
 /** Why the requests cannot carry the shape, whatever the store does. */

@@ -9,6 +9,7 @@ import { DefinitionError, type PreflightResult } from "../../database/preflight/
 import { NodeStartError } from "../../cluster/node.js";
 import type { PlannedTest } from "../../config/plan.js";
 import { OWN_PREFIX } from "../../core/client.js";
+import { NO_NEEDS } from "../../core/trial.js";
 import { SILENT_OBSERVER } from "../../core/observer.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { DefinedDatabase } from "../../database/create-database.js";
@@ -32,7 +33,7 @@ export async function tryDatabase<T>(
 ): Promise<T> {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-preflight-"));
   const keyPrefix = OWN_PREFIX + Date.now().toString(36);
-  const context = { test, dir, keyPrefix, journal: NO_UNDO_JOURNAL, faults: [], recordMessages: false };
+  const context = { test, dir, keyPrefix, journal: NO_UNDO_JOURNAL, needs: NO_NEEDS, recordMessages: false };
   let count = 0;
   try {
     const started = await database.start({ ...context, observer: SILENT_OBSERVER, skipsPreflight: true });

@@ -20,8 +20,10 @@ ${listSettings(database)
   .map((line) => `#   ${line}\n`)
   .join("")}${ABOUT_TRIALS}`;
 
-const ABOUT_TRIALS = `# Without a list of tests, \`npx kvtest ci\` runs all trials; --list names them. To leave some out and add your own:
-#   run: { trials: [all, not all nodes, two down: "at 0s kill n1,n2 for 3s"] }
+const ABOUT_TRIALS = `# Without a list of tests, \`npx kvtest ci\` runs all trials; --list names them. To leave some out:
+#   run: { trials: [all, not all nodes] }
+# To add faults of your own, list the tests:
+#   tests: [{ name: all trials, run: { trials: all } }, { name: two down, run: { faults: "at 1s kill n1,n2 for 3s" } }]
 # To require more than the database promises:
 #   tests: [{ name: limits, run: { nemesis: partition }, expect: [converges within 5s, p99 < 500ms] }]
 `;

@@ -321,13 +321,6 @@ describe("another initial value", () => {
     expect(verdictOf(lines([start, ...events]))).toBe("invalid");
   });
 
-  test("is mentioned if a zero is read before it is written", () => {
-    const because = (value: number): string =>
-      JSON.stringify(checkHistory(calls(write(2), read(value), write(value))).verdict);
-    expect(because(0)).toContain("is that the initial value (--initial 0)");
-    expect(because(3)).not.toContain("--initial");
-  });
-
   test("excuses no other violation", () => {
     expect(verdictOf(calls(read(0), write(0), write(5), read(0)))).toBe("invalid");
     expect(verdictOf(calls(read(null), read(0)))).toBe("invalid");

@@ -53,6 +53,8 @@ describe("a well-formed history", () => {
         siblings: null,
       },
       expect.objectContaining({ process: 1, f: "read", key: "y", type: "info", invoked: 2, completed: null }),
+    ]);
+    expect(read.history.dumps).toEqual([
       expect.objectContaining({ process: 2, f: "dump", key: null, type: "info", completed: null, completedTime: null }),
     ]);
   });

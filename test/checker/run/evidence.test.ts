@@ -92,31 +92,65 @@ test("a violation stays one if the run was interrupted later", () => {
   );
 });
 
-const lose = (lateMs: number, loadPerCore = 1) => ({
+const BASELINE = note("baseline", { services: [{ node: "n2", kind: "write" }], rate: 500 });
+
+/** The history takes 0.1 s for each event. `before`: what is recorded during the wait. */
+const lose = (before: readonly Line[] = []) => ({
+  start: [...COMPLETE.start, ...BASELINE],
+  early: [...note("trial", { name: "n2 down" }), ...COMPLETE.early],
   final: [
-    ...note("unrecovered", { lost: ["n2 serves no write"], waitedMs: 30_000, lateMs, loadPerCore }),
+    ...before,
+    ...note("unrecovered", { lost: [{ node: "n2", kind: "write", error: "HTTP 503" }], waitedMs: 1000 }),
     ...COMPLETE.final,
   ],
-  early: [...note("trial", { name: "n2 down" }), ...COMPLETE.early],
 });
 
-test("a database that no longer serves what it served before did not recover, unless kvtest itself could not run", () => {
-  expect(judge(lose(100))).toMatch(/^invalid: 30 s after the trial "n2 down", n2 serves no write/);
-  expect([judge(lose(100)), judge(lose(100, 15))].map((text) => text.includes("a load of"))).toEqual([false, true]);
-  expect(judge(lose(20_000))).toMatch(/^unknown: .*too busy to run kvtest for 20 s/);
+test("a database that no longer serves what it served in the baseline did not recover", () => {
+  expect(judge(lose())).toMatch(/^invalid: 1 s after the trial "n2 down", n2 serves no write \("HTTP 503"\)/);
 });
 
-test("a database that timed out on most writes before the first fault was overloaded, and is not accused", () => {
-  const timeouts = [1, 2].flatMap((process) => call("n1", "write", 1, "info").map((line) => ({ ...line, process })));
-  const { early, final } = lose(100);
-  expect(judge({ final, early: [...early, ...timeouts] })).toMatch(/^unknown: .*2 of 3 writes got no clear answer/);
-  expect(judge({ final, early, during: timeouts })).toMatch(/^invalid/);
+test("one timeout before the first fault does not excuse a database that never recovers", () => {
+  const timeout = call("n1", "write", 1, "info").map((line) => ({ ...line, process: 1 }));
+  expect(judge({ ...lose(), early: [...lose().early, ...timeout] })).toMatch(/^invalid/);
+});
+
+test("without a baseline, a database that does not recover is not accused, whether there was a fault or not", () => {
+  expect(judge({ ...lose(), start: COMPLETE.start })).toMatch(/^unknown: .*does not record what it served before/);
+  expect(judge({ ...lose(), start: note("start", {}), begin: [], heal: [] })).toMatch(/^unknown/);
+});
+
+test("late timers excuse a missed deadline only if they took most of the wait", () => {
+  expect(judge(lose(note("late", { ms: 600 })))).toMatch(/^unknown: .*too busy to run kvtest/);
+  expect(judge(lose(note("late", { ms: 400 })))).toMatch(/^invalid/);
+  const earlier = [...note("late", { ms: 60_000 }), ...Array.from({ length: 10 }, () => note("leader")).flat()];
+  expect(judge(lose(earlier))).toMatch(/^invalid/);
+});
+
+test("a full disk excuses a later crash or missed deadline, but no earlier crash and no contradiction", () => {
+  const full = note("disk-full");
+  expect(judge(lose(full))).toMatch(/^unknown: .*the disk of the run was full/);
+  expect(judge({ during: [...COMPLETE.during, ...full, ...exit()] })).toMatch(
+    /^unknown: .*the disk of the run was full/,
+  );
+  expect(judge({ during: [...COMPLETE.during, ...exit(), ...full] })).toMatch(/^invalid/);
+  expect(judge({ during: [...full, ...note("late", { ms: 60_000 }), ...call("n1", "read", 7)] })).toMatch(/^invalid/);
+});
+
+test("a trial whose leader was not found is listed as not tested", () => {
+  const trial = note("trial", { name: "leader down", cast: { node: "n1", isConfirmed: false } });
+  expect(judge({ early: [...trial, ...COMPLETE.early] })).toMatch(
+    /^valid: .*Not tested: leader down \(no leader was found/,
+  );
+});
+
+test("a run whose planned trials did not all begin does not pass", () => {
+  expect(judge({ final: [...note("left-out", { faults: ["f2"] }), ...COMPLETE.final] })).toMatch(/^unknown: .*f2/);
 });
 
 test("a pass names its trials, what was read back, and what was not tested", () => {
   const untested = [{ what: "deletes", why: "no request" }];
   const start = note("start", { faults: ["f1"], serving: [], untested });
-  expect(judge({ start, early: lose(0).early })).toContain(
+  expect(judge({ start, early: lose().early })).toContain(
     "Trials: n2 down. Read back: the last write to each of 1 key, of 1 acknowledged write in all. Not tested: deletes (no request).",
   );
 });
@@ -218,7 +252,7 @@ test("a claim is checked even if it is not among the informational checks, and i
   expect(judge({}, { claims: ["linearizable", "bank"] })).toMatch(/^unknown: .*no checker for registers/);
 });
 
-test("a suspicion of the client does not change the verdict", () => {
+test("a read of a write that was reported as failed is a violation", () => {
   expect(judge({ during: [...call("n1", "write", 7, "fail"), ...call("n1", "read", 7)] })).toMatch(/^invalid/);
 });
 

@@ -21,6 +21,7 @@ test("a run with reads, writes and an effective fault is not vacuous", () => {
   });
   expect(verdict).toEqual({
     checker: "not-vacuous",
+    role: "evidence",
     status: "valid",
     because: "1 ok read, 1 ok write; 1 fault, 1 effective, 1 operation during faults.",
     witness: [],
@@ -65,7 +66,7 @@ test("a run without ok reads or ok writes is inconclusive", () => {
   const failed = r(2, 3, 1, { type: "fail" });
   expect(checkVacuity(history([w(0, 1, 1), failed]), { plannedFaults: [] })).toMatchObject({
     status: "unknown",
-    because: "Inconclusive: no read returned.",
+    because: "no read returned.",
   });
   expect(checkVacuity(history([w(0, null, 1), r(2, 3, 1)]), { plannedFaults: [] }).details.reasons).toEqual([
     "no write succeeded",
@@ -78,7 +79,7 @@ test("if nothing succeeded, the most frequent error is named", () => {
     return { ...r(2 * i, 2 * i + 1, null, { type: "fail" }), error };
   });
   expect(checkVacuity(history([w(8, 9, 1), ...refused]), { plannedFaults: [] }).because).toBe(
-    'Inconclusive: no read returned; 2 operations ended with "crash: HTTP 500".',
+    'no read returned; 2 operations ended with "crash: HTTP 500".',
   );
 });
 
@@ -94,7 +95,7 @@ test("a fault without effect is named, with the evidence", () => {
   const end = fault(5, "end", { effective: false, evidence: "0 bytes were held" });
   const verdict = checkVacuity(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), end]), { plannedFaults: ["f1"] });
   expect(verdict.status).toBe("unknown");
-  expect(verdict.because).toBe("Inconclusive: fault f1 (partition) had no effect (0 bytes were held).");
+  expect(verdict.because).toBe("fault f1 (partition) had no effect (0 bytes were held).");
 });
 
 test("a partition without effect is accepted if another partition took effect, but not if only another kind of fault did", () => {

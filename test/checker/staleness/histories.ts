@@ -1,7 +1,7 @@
 /** Builds histories for tests: one line per operation, with the indexes of its two events. */
 
 import type { Json } from "../../../checker/history/event.js";
-import type { History, Operation } from "../../../checker/history/operation.js";
+import { type History, isDump, type Operation } from "../../../checker/history/operation.js";
 import { draws } from "./draws.js";
 
 /** `to`: null if the operation never completed. One event takes one millisecond. */
@@ -35,11 +35,11 @@ const operation = (line: Line, process: number): Operation => ({
 });
 
 export const history = (lines: readonly Line[], faults: History["faults"] = []): History => {
-  const operations = lines.map(operation).sort((a, b) => a.invoked - b.invoked);
+  const all = lines.map(operation).sort((a, b) => a.invoked - b.invoked);
   let events = 0;
-  for (const op of operations) events = Math.max(events, op.invoked + 1, (op.completed ?? 0) + 1);
+  for (const op of all) events = Math.max(events, op.invoked + 1, (op.completed ?? 0) + 1);
   for (const fault of faults) events = Math.max(events, fault.index + 1);
-  return { operations, faults, events };
+  return { operations: all.filter((op) => !isDump(op)), dumps: all.filter(isDump), faults, events };
 };
 
 export const w = (from: number, to: number | null, value: Json, more: Partial<Line> = {}): Line => ({

@@ -2,7 +2,8 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FAULT_KINDS } from "../../../nemesis/fault.js";
 import { completeGrudge, isolate } from "../../../nemesis/schedule/grudge.js";
-import { DRAWN_KINDS, drawSchedule } from "../../../nemesis/schedule/schedule.js";
+import { DRAWN_KINDS } from "../../../nemesis/schedule/draw-faults.js";
+import { drawSchedule } from "../draw-schedule.js";
 import { readScript, type Script } from "../../../nemesis/schedule/script.js";
 import { chooseSeed, rounds } from "../../rounds.js";
 
@@ -212,12 +213,10 @@ test("problems in YAML and in saved faults have the line of the field", () => {
 test("drawn and saved schedules are read unchanged", () => {
   fc.assert(
     fc.property(fc.integer(), fc.subarray([...DRAWN_KINDS], { minLength: 1, maxLength: 4 }), (seed, kinds) => {
-      const options = { kinds, partitions: ["one", "clients"], nodes, durationMs: 20_000 } as const;
-      const schedule = drawSchedule({ ...options, seed, intervalMs: 3_000, hasLeader: true });
-      if (!schedule.ok) return;
-      expect(read(JSON.stringify({ format: 1, faults: schedule.faults }))).toEqual({
+      const faults = drawSchedule(kinds, 3, { nodes, shapes: ["one", "clients"], seed });
+      expect(read(JSON.stringify({ format: 1, faults }))).toEqual({
         ok: true,
-        faults: schedule.faults,
+        faults,
       });
     }),
     { seed, numRuns: rounds(500) },

@@ -46,7 +46,7 @@ export default defineTest({
         const f = ["holder", "acquire", "release"][Math.floor(random("f") * 3)]!;
         return { f, value: f === "holder" ? null : `owner-${thread}` };
       }),
-    final: () => gen.eachThread(gen.retryUntilOk({ f: "holder" })),
+    readBack: () => gen.eachThread(gen.retryUntilOk({ f: "holder" })),
     checkers: [linearizable(lease)],
   },
   nemesis: [compact],

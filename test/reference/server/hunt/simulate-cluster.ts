@@ -93,7 +93,7 @@ export async function simulateCluster(options: ClusterSimulationOptions): Promis
     timeLimitMs: durationMs,
     rate: options.rate ?? 400,
     timeoutMs: options.timeoutMs ?? 300,
-    nemesis: { faults: [], partitions: [], intervalMs: durationMs },
+    nemesis: { faults: [], partitions: [] },
     claims: [],
   };
   let simulation: Simulation | null = null;

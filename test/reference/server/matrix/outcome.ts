@@ -80,7 +80,6 @@ export function inferRoamingSessions(history: History): History {
   const open: { session: number; until: number; process: number }[] = [];
   let sessions = 0;
   const operations = history.operations.map((op) => {
-    if (op.f === "dump") return op;
     const free = open.filter(({ until, process }) => until < op.invoked && process !== op.process);
     const last = free[0] ?? { session: sessions++, until: 0, process: 0 };
     if (!open.includes(last)) open.push(last);

@@ -1,0 +1,235 @@
+/**
+ * The situations of the standard plan, by kind of fault. Pure.
+ *
+ * Like the functional tests of etcd, each injects a fault, holds it and reverts it. The run then waits for service and reads back.
+ */
+
+import { majorityOf } from "../../../checker/base/quorum.js";
+import type { Fault, TimedFault } from "../../../nemesis/fault.js";
+import { completeGrudge, type Grudge, isolate } from "../../../nemesis/schedule/grudge.js";
+import { AIMED_CLIENTS } from "../../core/test-spec.js";
+import type { Trial } from "../../core/trial.js";
+
+/** A trial before it has a place in the run. */
+export interface Situation extends Omit<Trial, "steps"> {
+  /** The same for the situations that differ only in the node that they hit. */
+  readonly family: string;
+  readonly steps: readonly Hold[];
+  /** Why it cannot run on this cluster. Absent: it can. */
+  readonly obstacle?: string | undefined;
+}
+
+/** One fault, which is held for a while. */
+export interface Hold extends Pick<TimedFault, "fault" | "forMs" | "after"> {
+  /** It ends earlier when so many writes have been acknowledged. */
+  readonly until?: number;
+}
+
+/** A node or a role, and what the name of a trial calls it. */
+interface Subject {
+  readonly node: string;
+  readonly name: string;
+}
+
+export interface Cast {
+  /** The names of all nodes, or all roles. The first and the last are the leader and a follower, if the cluster has those. */
+  readonly nodes: readonly string[];
+  /** Those whose faults show what a fault of any node does: a leader and a follower, or else every node. */
+  readonly subjects: readonly Subject[];
+  /** Those that may lead. */
+  readonly leaders: readonly Subject[];
+  /** How long a fault lasts so that the cluster reacts to it. */
+  readonly holdMs: number;
+  /** Why all nodes, or most of them, must not be down at once. Absent: they may. */
+  readonly againstKillingAll: string | undefined;
+  /** The load for defects that need a write at the right moment. */
+  readonly busy: Pick<Trial, "load" | "warmUpWrites">;
+}
+
+/** Leases and timers of several seconds expire meanwhile. */
+const LONG_MS = 10_000;
+/** Down for no longer than a supervisor takes to restart a node. */
+const RESTART_MS = 500;
+/** Enough for most stores to take a snapshot and to drop the log before it. */
+export const MANY_WRITES = 2500;
+
+const listOthers = ({ nodes }: Cast, node: string): readonly string[] => nodes.filter((one) => one !== node);
+const cut = (grudge: Grudge): Fault => ({ f: "partition", shape: "by-hand", grudge });
+const cutOff = (cast: Cast, node: string): Fault => cut(isolate(node, cast.nodes));
+/** A write that was acknowledged too early is lost only if the kill comes at once. */
+const kill = (who: readonly string[], forMs: number): Hold => ({ fault: { f: "kill", who }, forMs, after: "write" });
+const listLinks = (froms: readonly string[], tos: readonly string[]) =>
+  froms.flatMap((from) => tos.filter((to) => to !== from).map((to) => ({ from, to })));
+
+/** A situation that occurs once in a plan. */
+const single = (name: string, ...steps: readonly Hold[]): Situation => ({ family: name, name, steps });
+
+/** One situation for each subject. `describe` gets the name of the subject. */
+const forEach = (
+  subjects: readonly Subject[],
+  describe: (name: string) => string,
+  hold: (node: string) => Hold,
+): readonly Situation[] =>
+  subjects.map(({ node, name }) => ({
+    family: describe("a node"),
+    name: describe(name),
+    subject: node,
+    steps: [hold(node)],
+  }));
+
+/** Splits the nodes into a minority with `node` in it, and a majority. */
+function splitOff(cast: Cast, node: string): readonly [minority: readonly string[], majority: readonly string[]] {
+  const majority = listOthers(cast, node).slice(-majorityOf(cast.nodes.length));
+  return [cast.nodes.filter((one) => !majority.includes(one)), majority];
+}
+
+const isolateEach = (cast: Cast): readonly Situation[] =>
+  forEach(
+    cast.subjects,
+    (name) => `${name} isolated`,
+    (node) => ({ fault: cutOff(cast, node), forMs: cast.holdMs }),
+  );
+
+const killEach = (cast: Cast): readonly Situation[] =>
+  forEach(
+    cast.subjects,
+    (name) => `${name} down`,
+    (node) => kill([node], cast.holdMs),
+  );
+
+export const killAll = (cast: Cast): Situation => ({
+  ...single("all nodes killed", kill(cast.nodes, Math.min(RESTART_MS, cast.holdMs))),
+  obstacle: cast.againstKillingAll,
+});
+
+/** `byName`: the same situation for nodes that the subjects do not cover for certain. */
+type ListSituations = (cast: Cast, byName: (list: typeof killEach) => readonly Situation[]) => readonly Situation[];
+
+/** By kind of fault, the most telling first. */
+export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
+  partition(cast, byName) {
+    const { nodes, subjects, leaders, holdMs: forMs } = cast;
+    const minorities = forEach(
+      nodes.length < 5 ? [] : leaders,
+      (name) => `${name} in a minority`,
+      (node) => ({ fault: cut(completeGrudge(splitOff(cast, node))), forMs }),
+    );
+    const oneWay = subjects.flatMap((subject) => {
+      const others = listOthers(cast, subject.node);
+      const unheard = Object.fromEntries(others.map((other) => [other, [subject.node]]));
+      return Object.entries({ send: unheard, receive: { [subject.node]: others } }).flatMap(([verb, grudge]) =>
+        forEach(
+          [subject],
+          (name) => `${name} cannot ${verb}`,
+          () => ({ fault: cut(grudge), forMs }),
+        ),
+      );
+    });
+    return [
+      ...isolateEach(cast),
+      ...minorities,
+      ...oneWay,
+      ...byName(isolateEach),
+      single(
+        "partition during recovery",
+        { fault: cutOff(cast, nodes.at(-1)!), forMs: forMs / 2 },
+        { fault: cutOff(cast, nodes[0]!), forMs },
+      ),
+      ...forEach(
+        subjects.toReversed(),
+        (name) => `long partition of ${name}`,
+        (node) => ({ fault: cutOff(cast, node), forMs: Math.max(LONG_MS, 2 * forMs) }),
+      ),
+    ];
+  },
+  kill(cast, byName) {
+    const { nodes, subjects, holdMs: forMs, againstKillingAll: obstacle } = cast;
+    const first = nodes[0]!;
+    const last = nodes.at(-1)!;
+    const all = { ...killAll(cast), ...cast.busy };
+    const stop: Hold = { fault: { f: "kill", who: nodes, signal: "SIGTERM" }, forMs: Math.min(RESTART_MS, forMs) };
+    const majorityLost = { ...single("majority lost", kill(splitOff(cast, first)[1], forMs)), obstacle };
+    const duringRecovery = {
+      ...single("kill during recovery", kill([last], forMs / 2), kill([first], forMs / 2)),
+      obstacle,
+    };
+    const behind = forEach(
+      subjects.slice(-1),
+      (name) => `${name} misses many writes`,
+      (node) => ({ ...kill([node], 10 * forMs), until: MANY_WRITES / 2 }),
+    );
+    // Whether the kill of all nodes loses a write is a matter of chance, so it is repeated.
+    return [
+      ...killEach(cast),
+      all,
+      ...(nodes.length < 3 ? [] : [majorityLost]),
+      { ...single("all nodes stopped", stop), obstacle },
+      all,
+      ...byName(killEach),
+      ...(nodes.length < 2 ? [] : [duringRecovery, ...behind.map((one) => ({ ...one, load: "max" as const }))]),
+      all,
+    ];
+  },
+  pause: ({ subjects, holdMs: forMs }) =>
+    forEach(
+      subjects,
+      (name) => `${name} paused`,
+      (node) => ({ fault: { f: "pause", who: [node] }, forMs }),
+    ),
+  delay({ nodes, subjects, holdMs: forMs, busy }) {
+    // The links are slow, but within the timeouts of the database.
+    const delay = (to: readonly string[], share: number): Hold => {
+      const latencyMs = Math.ceil(share * forMs);
+      return {
+        fault: { f: "delay", links: listLinks(nodes, to), latencyMs, jitterMs: Math.ceil(latencyMs / 2) },
+        forMs,
+      };
+    };
+    const toOne = forEach(
+      subjects.slice(-1),
+      (name) => `slow links to ${name}`,
+      (node) => delay([node], 0.08),
+    );
+    return [single("slow links", delay(nodes, 0.03)), ...toOne.map((one) => ({ ...one, ...busy }))];
+  },
+};
+
+const [HOLDER, ASKER] = AIMED_CLIENTS;
+
+/** For workloads with leases. They come before the situations of the nodes. */
+export const CLIENT_SITUATIONS: { readonly [kind: string]: (cast: Cast) => readonly Situation[] } = {
+  partition(cast) {
+    const { nodes, leaders, holdMs: forMs } = cast;
+    const [minority, majority] = splitOff(cast, nodes[0]!);
+    const split = cut(completeGrudge([[HOLDER, ...minority], majority]));
+    const alone = { f: "partition", shape: "by-hand", grudge: isolate(HOLDER, nodes) } as const;
+    return [
+      single("one client cut off", { fault: alone, forMs }),
+      ...(nodes.length < 3 ? [] : [single("one client in a minority", { fault: split, forMs })]),
+      single("one client gets no replies", { fault: cut({ [ASKER]: nodes }), forMs }),
+      ...forEach(
+        nodes.length < 2 ? [] : leaders,
+        (name) => `one client cut off from ${name}`,
+        (node) => ({ fault: cut(isolate(HOLDER, [node])), forMs }),
+      ),
+      // The library gets errors instead of silence.
+      single("one client refused", { fault: { ...alone, mode: "reset" }, forMs }),
+    ];
+  },
+  pause: ({ holdMs: forMs }) => [single("one client paused", { fault: { f: "pause", who: [HOLDER] }, forMs })],
+  delay({ nodes, holdMs }) {
+    // The latency is longer than a lease.
+    const delay = (links: ReturnType<typeof listLinks>, forMs: number): Hold => ({
+      fault: { f: "delay", links, latencyMs: Math.ceil(0.4 * holdMs) },
+      forMs,
+    });
+    return [
+      single("late replies to one client", delay(listLinks(nodes, [ASKER]), 1.5 * holdMs)),
+      single("slow links of one client", delay([...listLinks([HOLDER], nodes), ...listLinks(nodes, [HOLDER])], holdMs)),
+      single("late requests of one client", delay(listLinks([ASKER], nodes), 1.5 * holdMs)),
+    ];
+  },
+};
+
+/** The kinds with situations of their own. The faults of other kinds are drawn. */
+export const PLANNED_KINDS = Object.keys(SITUATIONS);

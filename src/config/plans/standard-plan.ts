@@ -1,0 +1,254 @@
+/**
+ * The standard plan: the situations of the kinds that a test names, as many as fit into its time or as `--trials` selects. Pure.
+ * The seed varies their order and timing, but not which ones there are.
+ */
+
+import { invalidValue } from "../../../checker/base/text.js";
+import type { Remark } from "../../../checker/run/run-record.js";
+import { explainUnsupported } from "../../../nemesis/inject/capabilities.js";
+import { createDraw, interpolate, shuffle } from "../../../nemesis/schedule/draw.js";
+import { FAILOVER_MS } from "../../core/database.js";
+import { findNeeds, listRoles, NO_FAULT, type Plan, type Step, type Trial } from "../../core/trial.js";
+import { drawHold, findDrawnNeeds, hasSettings, type PlanInput } from "./drawn-faults.js";
+import {
+  type Cast,
+  CLIENT_SITUATIONS,
+  killAll,
+  MANY_WRITES,
+  PLANNED_KINDS,
+  type Situation,
+  SITUATIONS,
+} from "./situations.js";
+import { createNumbering, limitWriteWait } from "./written-plan.js";
+
+const HOLD_MIN_MS = 1500;
+/** A holder may renew its lease as the fault begins. Then the lease runs out, and others need time to ask for it. */
+const HOLD_LEASES = 3;
+/** The calm time before and after the faults of a trial, as a share of the time that a fault is held. */
+const MARGIN = 1 / 3;
+/** Rare defects need many operations. */
+const CALM_WRITES = 500;
+/** A node that has just started needs some writes to reach its speed. */
+const BUSY_WRITES = 100;
+
+/** Adds to `problems` what is wrong with `--trials`. */
+export function createStandardPlan({ test, database }: PlanInput, problems: string[]): Plan {
+  const { selectedFrom: kinds = test.nemesis.faults, trials: names } = test.nemesis;
+  const input = { test: { ...test, nemesis: { ...test.nemesis, faults: kinds } }, database };
+  const known = arrangeTrials(input, database.support.faults.hasLeader, problems);
+  return {
+    known: known.trials,
+    // With a time limit, the baseline decides how much time is left for drawn faults.
+    needs: findNeeds(known.trials, names === undefined ? findDrawnNeeds(input, kinds) : undefined),
+    *trials({ leader }) {
+      const isAsKnown = database.support.faults.hasLeader || leader === null;
+      const { trials, untested } = isAsKnown ? known : arrangeTrials(input, true, []);
+      yield* trials;
+      return untested;
+    },
+  };
+}
+
+/** Settings say what the faults of a kind are drawn from, so with them it has no fixed situations. */
+const isPlanned = (input: PlanInput, kind: string): boolean =>
+  PLANNED_KINDS.includes(kind) && !hasSettings(input, kind);
+
+function arrangeTrials(input: PlanInput, hasLeader: boolean, problems: string[]) {
+  const { nemesis, seed, timeLimitMs } = input.test;
+  const holdMs = chooseHoldMs(input);
+  const marginMs = MARGIN * holdMs;
+  const lengthOf = ({ steps }: Situation): number =>
+    Math.floor(marginMs + (steps.length === 0 ? holdMs : steps.reduce((ms, { forMs }) => ms + forMs, 0)));
+  const chosen =
+    nemesis.trials === undefined
+      ? fitInto(input, listSituations(input, holdMs, hasLeader), { holdMs, lengthOf })
+      : select(
+          nemesis.trials,
+          [hasLeader, !hasLeader].map((roles) => listWholePlan(input, holdMs, roles)),
+          problems,
+        );
+  const ordered = order(
+    chosen.filter(({ obstacle }) => obstacle === undefined),
+    seed,
+  );
+  const spareMs = timeLimitMs - ordered.reduce((ms, one) => ms + lengthOf(one), 0);
+  const number = createNumbering();
+  const trials = ordered.map((situation, i) => {
+    const leadMs = Math.floor(marginMs * interpolate(0.3, 0.6, createDraw(seed, i, "trial")("begin")));
+    const getsSpareTime = nemesis.trials === undefined && i === ordered.length - 1;
+    return number(toTrial(situation, leadMs, lengthOf(situation) + (getsSpareTime ? spareMs : 0)));
+  });
+  const reasons = new Map(chosen.flatMap(({ name, obstacle }) => (obstacle === undefined ? [] : [[name, obstacle]])));
+  return { trials, untested: [...reasons].map(([what, why]): Remark => ({ what, why })) };
+}
+
+/** Long enough for the cluster to react, unless the time limit then had no room for one trial of each kind. */
+function chooseHoldMs({ test: { nemesis, timeLimitMs }, database: { campaign, support } }: PlanInput): number {
+  const usualMs = Math.max(
+    HOLD_MIN_MS,
+    1.5 * (campaign.failoverMs ?? FAILOVER_MS),
+    2 * (support.delayMs ?? 0),
+    HOLD_LEASES * (nemesis.leaseMs ?? 0),
+  );
+  const roomMs = nemesis.trials === undefined ? timeLimitMs / nemesis.faults.length / (1 + MARGIN) - 1 : Infinity;
+  return Math.floor(Math.min(usualMs, roomMs));
+}
+
+/** Makes a step of each hold. The first fault begins after `leadMs`, and the last step takes what is left of `lengthMs`. */
+function toTrial({ steps: holds, ...situation }: Situation, leadMs: number, lengthMs: number): Trial {
+  let leftMs = lengthMs;
+  const steps = holds.map(({ until, ...hold }, i): Step => {
+    const fault = limitWriteWait({ ...hold, id: "", atMs: i === 0 ? leadMs : 0, forMs: Math.floor(hold.forMs) });
+    const forMs = i === holds.length - 1 ? leftMs : fault.atMs + fault.forMs;
+    leftMs -= forMs;
+    return { faults: [fault], forMs, ...(until !== undefined && { until }) };
+  });
+  const { name, hasRoles, subject, load, warmUpWrites } = situation;
+  return {
+    name,
+    hasRoles,
+    subject,
+    load,
+    warmUpWrites,
+    steps: steps.length === 0 ? [{ faults: [], forMs: lengthMs }] : steps,
+  };
+}
+
+/** The nodes by their roles if the cluster has a leader, and otherwise by their names. */
+function createCast({ test, database }: PlanInput, holdMs: number, hasLeader: boolean): Cast {
+  const common = {
+    holdMs,
+    againstKillingAll: database.campaign.withoutFaults?.includes("kill-all")
+      ? "excluded by campaign.withoutFaults"
+      : undefined,
+    // A run that must fit into a time limit keeps its rate.
+    busy: test.nemesis.trials === undefined ? {} : { load: "max" as const, warmUpWrites: BUSY_WRITES },
+  };
+  if (!hasLeader) {
+    const subjects = test.nodes.map((node) => ({ node, name: node }));
+    return { ...common, nodes: test.nodes, subjects, leaders: subjects };
+  }
+  const leader = { node: "leader", name: "leader" };
+  const follower = { node: "follower", name: "one follower" };
+  return { ...common, nodes: listRoles(test.nodes.length), subjects: [leader, follower], leaders: [leader] };
+}
+
+/** The situations of all kinds of the test. The kinds take turns, so that a short run has the most telling of each. */
+function listSituations(input: PlanInput, holdMs: number, mayHaveRoles: boolean): readonly Situation[] {
+  const { test, database } = input;
+  const { faults: supported, fixedLeader } = database.support;
+  const hasRoles = mayHaveRoles && test.nodes.length > 1;
+  const cast = createCast(input, holdMs, hasRoles);
+  // Roles move between nodes, so only a fixed leader and the follower beside it need no trial under their own names.
+  const covered = fixedLeader === undefined ? [] : [fixedLeader, test.nodes.findLast((node) => node !== fixedLeader)];
+  const named = createCast(input, holdMs, false);
+  const uncovered = { ...named, subjects: named.subjects.filter(({ node }) => hasRoles && !covered.includes(node)) };
+  const listKind = (kind: string): readonly Situation[] => {
+    if (!isPlanned(input, kind)) return [drawSituation(input, kind, holdMs, 0)];
+    const hitsClients = test.nemesis.leaseMs !== undefined && supported.clientKinds?.some((one) => one === kind);
+    // A single node has no links to others.
+    const hitsNodes = !hitsClients || test.nodes.length > 1 || kind === "pause";
+    const byName = new Set<Situation>();
+    const ofNodes = SITUATIONS[kind]!(cast, (list) => list(uncovered).filter((one) => byName.add(one)));
+    return [...(hitsClients ? CLIENT_SITUATIONS[kind]!(cast) : []), ...(hitsNodes ? ofNodes : [])].map((one, i) => ({
+      ...one,
+      ...(hasRoles && !byName.has(one) && { hasRoles }),
+      // The first one stays, so that a kind that is not supported at all is refused.
+      obstacle: one.obstacle ?? (i === 0 ? undefined : (explainUnsupported(supported, one.steps[0]!) ?? undefined)),
+    }));
+  };
+  return test.nemesis.faults
+    .flatMap((kind) => listKind(kind).map((situation, turn) => ({ situation, turn })))
+    .toSorted((a, b) => a.turn - b.turn)
+    .map(({ situation }) => situation);
+}
+
+const drawSituation = (input: PlanInput, kind: string, forMs: number, turn: number): Situation => ({
+  family: kind,
+  name: kind,
+  steps: [drawHold(input, kind, { forMs, turn })],
+});
+
+function listWholePlan(input: PlanInput, holdMs: number, hasLeader: boolean): readonly Situation[] {
+  const calm: Situation = { family: NO_FAULT, name: NO_FAULT, steps: [], load: "max", warmUpWrites: CALM_WRITES };
+  const name = "restart after many writes";
+  const restart = { ...killAll(createCast(input, holdMs, false)), family: name, name };
+  const hasKills = input.test.nemesis.faults.includes("kill") && isPlanned(input, "kill");
+  return [
+    calm,
+    ...listSituations(input, holdMs, hasLeader),
+    ...(hasKills ? [{ ...restart, load: "fill" as const, warmUpWrites: MANY_WRITES }] : []),
+  ];
+}
+
+const NO_TIME = "no time; add --trials all";
+
+/** Those that fit into the time limit, the most telling first. Time that is left gets drawn faults of each kind in turn. */
+function fitInto(
+  input: PlanInput,
+  situations: readonly Situation[],
+  { holdMs, lengthOf }: { readonly holdMs: number; readonly lengthOf: (one: Situation) => number },
+): readonly Situation[] {
+  const { faults: kinds } = input.test.nemesis;
+  let leftMs = input.test.timeLimitMs;
+  const fits = (one: Situation): boolean => {
+    if (lengthOf(one) > leftMs) return false;
+    leftMs -= lengthOf(one);
+    return true;
+  };
+  const chosen = situations.map((one) =>
+    one.obstacle !== undefined || fits(one) ? one : { ...one, obstacle: NO_TIME },
+  );
+  for (let i = 0; ; i++) {
+    const drawn = drawSituation(input, kinds[i % kinds.length]!, holdMs, 1 + Math.floor(i / kinds.length));
+    if (!fits(drawn)) break;
+    chosen.push(drawn);
+  }
+  // A situation that is repeated counts as tested if it ran once.
+  const hasRun = (name: string): boolean => chosen.some((one) => one.name === name && one.obstacle !== NO_TIME);
+  return chosen.filter(({ name, obstacle }) => obstacle !== NO_TIME || !hasRun(name));
+}
+
+/**
+ * Applies `--trials`. `plan`: the situations of this cluster. `other`: those that it would have with a leader if it has none, or
+ * without one if it has one. Their names are accepted too, because only the baseline shows which is the case.
+ */
+function select(
+  names: readonly string[],
+  [plan = [], other = []]: readonly (readonly Situation[])[],
+  problems: string[],
+): readonly Situation[] {
+  const match = (text: string, among: readonly Situation[]): readonly Situation[] => {
+    const exact = among.filter(({ name }) => name === text || text === "all");
+    return exact.length > 0 ? exact : among.filter(({ name }) => text !== "" && name.includes(text));
+  };
+  const find = (text: string): readonly Situation[] => {
+    const own = match(text, plan);
+    // Without a leader, every node gets the trial of a role.
+    const borrowed = match(text, other).flatMap((one) =>
+      one.hasRoles === true ? plan.filter(({ family }) => family === one.family) : one,
+    );
+    const known = [...new Set(plan.map(({ name }) => name))].join(", ");
+    if (own.length + borrowed.length === 0)
+      problems.push(invalidValue("--trials", text, `expected all, or a part of: ${known}`));
+    return own.length > 0 ? own : borrowed;
+  };
+  const excluding = names.filter((text) => text.startsWith("not "));
+  const unwanted = excluding.flatMap((text) => find(text.slice("not ".length)));
+  const including = excluding.length === names.length ? ["all"] : names.filter((text) => !excluding.includes(text));
+  const wanted = including.flatMap(find);
+  const chosen = [...plan, ...new Set(wanted.filter((one) => !plan.includes(one)))].map((one) =>
+    wanted.includes(one) && !unwanted.includes(one)
+      ? one
+      : { ...one, name: including.includes("all") ? one.name : "the other trials", obstacle: "left out by --trials" },
+  );
+  if (problems.length === 0 && chosen.every(({ obstacle }) => obstacle !== undefined))
+    problems.push(`--trials ${names.join()} leaves no trial${wanted[0]?.obstacle ? ` (${wanted[0].obstacle})` : ""}`);
+  return chosen;
+}
+
+/** The seed shuffles them, except that the trial without faults is the first, and the one that leaves many keys to read the last. */
+function order(situations: readonly Situation[], seed: number): readonly Situation[] {
+  const rank = ({ steps, load }: Situation): number => (steps.length === 0 ? 0 : load === "fill" ? 2 : 1);
+  return shuffle(situations, createDraw(seed, 0, "trials"), "order").toSorted((a, b) => rank(a) - rank(b));
+}

@@ -1,0 +1,134 @@
+/** Measures what a cluster does without faults. Everything that the trials show is compared with this. */
+
+import type { Baseline } from "../../checker/run/run-record.js";
+import type { FailedService, Service } from "../../checker/run/services.js";
+import { homeOfThread } from "../core/datacenters.js";
+import { isErrorOf } from "../core/outcome.js";
+import { findLeader } from "./find-leader.js";
+import { PROBE_PREFIX, type ProbeClient, type Prober } from "./prober.js";
+import { type ConnectedRun, LOAD_SHARE } from "./run-context.js";
+import { waitFor } from "./wait-for.js";
+
+/** A node that is ready may still need this long to join the others. */
+const JOIN_MS = 5000;
+
+/** Sends only probes, so the history of the workload is not affected. It takes a moment if the database is quick and healthy. */
+export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
+  const { prober } = run;
+  const unknown = { services: [], failed: [], failAbsent: [], rate: null };
+  if (prober === null) return { ...unknown, leader: await findLeader(run) };
+  const { services, failed } = await measureServices(run, prober);
+  if (!services.some(({ kind }) => kind === "write")) return { ...unknown, leader: await findLeader(run) };
+  const readers = services.flatMap(({ node, kind }) => (kind === "read" && node !== null ? node : []));
+  const absent = await Promise.all(readers.map((node) => prober.send("read", node, "routed", `${PROBE_PREFIX}Absent`)));
+  return {
+    services,
+    failed,
+    failAbsent: readers.filter((_, i) => absent[i]!.type !== "ok"),
+    rate: await measureRate(run, prober),
+    leader: await findLeader(run),
+  };
+}
+
+/** Writes through each home, and reads there what was written. */
+async function measureServices(run: ConnectedRun, prober: Prober): Promise<Pick<Baseline, "services" | "failed">> {
+  const { clients, serving, test } = run;
+  const services: Service[] = [];
+  let failed: FailedService[] = [];
+  const servedHomes = { read: new Set<string>(), write: new Set<string>() };
+  let writtenKey: string | undefined;
+  const tryEach = async (kind: "read" | "write"): Promise<void> => {
+    const open = clients.homes.filter((home) => !servedHomes[kind].has(home));
+    const key = kind === "read" ? writtenKey : undefined;
+    const answers = await Promise.all(open.map((home) => prober.send(kind, home, "routed", key)));
+    // A request may have been routed to another node than its home, and then says nothing about the home.
+    for (const [i, { type, node, error = "" }] of answers.entries()) {
+      if (type !== "ok") {
+        failed.push({ node, kind, error });
+        continue;
+      }
+      servedHomes[kind].add(open[i]!);
+      if (!services.some((one) => one.node === node && one.kind === kind)) services.push({ node, kind });
+      if (kind === "write") writtenKey ??= prober.keyOf(open[i]!);
+    }
+  };
+  const isMeasured = async (): Promise<boolean> => {
+    failed = [];
+    await tryEach("write");
+    if (writtenKey === undefined) return failed.every(({ error }) => isErrorOf(["unsupported"], error));
+    await tryEach("read");
+    return serving.every((node) => services.some((one) => one.node === node));
+  };
+  await waitFor(
+    run,
+    () => Math.max(JOIN_MS, 2 * test.timeoutMs),
+    isMeasured,
+    () => 100,
+  );
+  return { services, failed };
+}
+
+const ROUND_MS = 1000;
+const WRITES_PER_CLIENT = 3;
+/** A database that has just started may need some requests to reach its speed. */
+const ROUNDS_MAX = 3;
+
+/**
+ * Lets as many clients as the test has write and read without a pause. The measurement ends as soon as the database has shown that it
+ * is fast enough for the test, so the result is a lower bound. Null: it is not, but only because each request takes long. More load
+ * then makes the clients wait, and does not overload the database.
+ */
+async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | null> {
+  const { test, clients, signal } = run;
+  const probes = Array.from({ length: test.concurrency }, (_, i) =>
+    prober.open(homeOfThread(clients.homes, i), "routed"),
+  );
+  const isEnough = ({ rate }: Round): boolean => LOAD_SHARE * rate >= (test.rate ?? 0) || signal.aborted;
+  try {
+    let best = await runRound(run, probes);
+    for (let round = 1; round < ROUNDS_MAX && !isEnough(best); round++) {
+      const next = await runRound(run, probes);
+      if (next.rate > best.rate) best = next;
+    }
+    const rate = Math.max(1, Math.floor(best.rate));
+    // Requests that time out hide how long the queue is, and a backlog would slow down a single client too.
+    if (isEnough(best) || best.hasFailures) return rate;
+    // Where requests queue up, those of many clients take longer than those of one.
+    const alone = await runRound(run, probes.slice(0, 1));
+    return best.latencyMs > Math.max(2, QUEUED_SHARE * probes.length) * alone.latencyMs ? rate : null;
+  } finally {
+    for (const probe of probes) probe.close();
+  }
+}
+
+/** If a database serves one request at a time, n clients make each take n times as long. This share of that shows a queue. */
+const QUEUED_SHARE = 1 / 3;
+
+/** The successful requests per second, and the mean time of all requests. */
+interface Round {
+  readonly rate: number;
+  readonly latencyMs: number;
+  readonly hasFailures: boolean;
+}
+
+async function runRound({ time }: ConnectedRun, probes: readonly ProbeClient[]): Promise<Round> {
+  const startMs = time.nowMs();
+  let sent = 0;
+  let served = 0;
+  let busyMs = 0;
+  const work = async (probe: ProbeClient, thread: number): Promise<void> => {
+    for (let n = 0; n < WRITES_PER_CLIENT && time.nowMs() - startMs < ROUND_MS; n++)
+      for (const kind of ["write", "read"] as const) {
+        const { type } = await probe[kind](`${PROBE_PREFIX}B${thread}`);
+        sent++;
+        if (type === "ok") served++;
+      }
+    busyMs += time.nowMs() - startMs;
+  };
+  await Promise.all(probes.map(work));
+  return {
+    rate: (1000 * served) / Math.max(1, time.nowMs() - startMs),
+    latencyMs: busyMs / sent,
+    hasFailures: served < sent,
+  };
+}

@@ -1,0 +1,194 @@
+/**
+ * Reads the state of every replica until they agree and hold every acknowledged write, and records how that ended.
+ *
+ * A timeout alone proves nothing: TCP retransmits late after a long partition, and a replica may have much to catch up on. So
+ * kvtest writes new keys (probes). A replica has diverged if it gets them and still lacks old writes, or if it stays without
+ * them for as long as a recovery may take.
+ */
+
+import type { Json } from "../../checker/base/json.js";
+import type { ReplicaWait } from "../../checker/run/run-record.js";
+import { PROBE_PREFIX } from "./prober.js";
+import { identify, type Replicas } from "./replicas.js";
+import type { Run } from "./run-context.js";
+import { chooseProgressPatience, chooseRecoveryPatience, SHORT_PATIENCE_MS, waitFor } from "./wait-for.js";
+import { checkDisk } from "./watches.js";
+
+/** Replicas that keep changing for this many times the patience never come to rest. */
+const PATIENCES_MAX = 6;
+/** Replicas that have not changed for this long get the repair, and then a probe at this interval. */
+const REST_MS = 500;
+/** A write that every replica lacks is not on its way between them, so it is not waited for as long. */
+const LOST_AFTER_MS = 3000;
+/** Without a dump, only the probes of so many attempts are looked for. */
+const PROBES_READ = 10;
+/** The process of the first replica's dumps. No client ever gets such a high number. */
+const DUMP_PROCESS = 1e9;
+
+/**
+ * `repair` is called once if the replicas rest without agreeing. Resolves with whether they came to rest, equal or not. It is
+ * false too if kvtest gave up early, which it does when the verdict does not depend on the result.
+ */
+export async function compareReplicas(
+  run: Run,
+  replicas: Replicas,
+  keys: readonly string[],
+  repair: () => Promise<void>,
+): Promise<boolean> {
+  const { time, history, tracker, signal, workload } = run;
+  const comparison = new Comparison(run, replicas, keys);
+  const isWorthWaiting = (): boolean => (replicas.isLast || replicas.isRequired) && !tracker.hasFailed;
+  const choosePatience = (): number => {
+    if (comparison.isReplicating && comparison.differing.length === 0)
+      return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
+    if (!isWorthWaiting()) return SHORT_PATIENCE_MS;
+    return comparison.isReplicating ? chooseProgressPatience(run) : chooseRecoveryPatience(run);
+  };
+  const startMs = time.nowMs();
+  let actedMs = startMs;
+  let isRepaired = false;
+  let isEndless = false;
+  const look = async () => {
+    const hasChanged = await comparison.read();
+    if (comparison.isAgreed()) return true;
+    const limitMs = isWorthWaiting() ? PATIENCES_MAX * chooseProgressPatience(run) + chooseRecoveryPatience(run) : 0;
+    isEndless = hasChanged && time.nowMs() - startMs > limitMs + PATIENCES_MAX * SHORT_PATIENCE_MS;
+    if (hasChanged) actedMs = time.nowMs();
+    if (hasChanged || time.nowMs() - actedMs < REST_MS) return isEndless || (hasChanged && "progress");
+    const wasRepaired = isRepaired;
+    isRepaired = true;
+    await (wasRepaired ? comparison.writeProbes() : repair());
+    actedMs = wasRepaired ? time.nowMs() : time.nowMs() - REST_MS;
+    return !wasRepaired && "progress";
+  };
+  let pauseMs = 30;
+  const { isDone, waitedMs } = await waitFor(
+    run,
+    choosePatience,
+    look,
+    () => (pauseMs = Math.min(REST_MS, 1.6 * pauseMs)),
+  );
+  if (signal.aborted) return false;
+  const isLoss = comparison.isReplicating && comparison.differing.length === 0;
+  const givenUp = !isWorthWaiting() && !isLoss ? "abandoned" : comparison.hasProbed ? "stalled" : "not-replicating";
+  const outcome = isEndless ? "changing" : isDone ? "agreed" : givenUp;
+  if (outcome !== "agreed") checkDisk(run);
+  const shortfall = comparison.takeShortfall(outcome);
+  history.record("replicas", {
+    outcome,
+    waitedMs: outcome === "stalled" ? waitedMs : Math.round(time.nowMs() - startMs),
+    nodes: replicas.readers.map(({ node }) => node),
+    skipped: replicas.skipped,
+    behind: outcome === "stalled" ? comparison.listBehind() : [],
+    replicas: run.clients.replicas,
+    source: replicas.source,
+    ...(replicas.addsClaim === true && { addsClaim: true }),
+    ...((!replicas.isLast || keys.length < tracker.keys.size) && { keys }),
+    // The lost writes of registers are found in the history, which tells what each node had seen.
+    ...(workload.mapping !== undefined && shortfall !== null && { shortfall }),
+  });
+  return outcome === "agreed" || outcome === "stalled";
+}
+
+/** The latest states of the replicas, and the probes that were sent to them. */
+class Comparison {
+  /** The keys on which the replicas differ. All keys do while a replica cannot be read. */
+  differing: readonly string[] = [];
+  /** Whether the probes of some attempt have reached every replica. */
+  isReplicating = false;
+  readonly #run: Run;
+  readonly #replicas: Replicas;
+  readonly #keys: readonly string[];
+  /** The number of nodes that must hold each key. */
+  readonly #holders: number;
+  /** The keys of the acknowledged probes of each attempt. */
+  readonly #probes: (readonly string[])[] = [];
+  #isRead = false;
+
+  constructor(run: Run, replicas: Replicas, keys: readonly string[]) {
+    this.#run = run;
+    this.#replicas = replicas;
+    this.#keys = keys;
+    this.#holders = run.clients.replicas ?? replicas.readers.length;
+  }
+
+  get hasProbed(): boolean {
+    return this.#probes.length > 0;
+  }
+
+  /** Reads the keys that are not settled yet. Resolves with whether a state has changed, or probes have begun to arrive. */
+  async read(): Promise<boolean> {
+    const { readers, isLast } = this.#replicas;
+    const probes = this.isReplicating ? [] : this.#probes.slice(-PROBES_READ).flat();
+    const changes = await Promise.all(
+      readers.map((reader, i) => reader.read(this.#keys, probes, DUMP_PROCESS + i, isLast)),
+    );
+    this.#isRead = readers.every(({ state }) => state !== null);
+    const held = new Set(readers.flatMap(({ state }) => [...(state?.keys() ?? [])]));
+    this.differing = this.#isRead ? [...held].filter((key) => this.#differs(key)) : [...this.#keys, ...held, ""];
+    if (this.#isRead) for (const reader of readers) reader.forget([...this.differing, ...this.#listIncomplete()]);
+    const hasResumed = !this.isReplicating && this.#probes.some((keys) => keys.every((key) => this.#hasArrived(key)));
+    this.isReplicating ||= hasResumed;
+    return hasResumed || changes.includes(true);
+  }
+
+  isAgreed(): boolean {
+    return this.differing.length === 0 && this.#listIncomplete().length === 0;
+  }
+
+  /** Writes a new key through each home, unless such keys have arrived already. */
+  async writeProbes(): Promise<void> {
+    const { prober, clients, history } = this.#run;
+    if (this.isReplicating || prober === null) return;
+    const keys = clients.homes.map((_, i) => `${PROBE_PREFIX}${history.events}x${i}`);
+    const answers = await Promise.all(clients.homes.map((node, i) => prober.send("write", node, "routed", keys[i])));
+    const written = keys.filter((_, i) => answers[i]!.type === "ok");
+    if (written.length > 0) this.#probes.push(written);
+  }
+
+  /** The nodes that new writes did not reach. The latest probes may not have been looked for yet, so they do not count. */
+  listBehind(): readonly string[] {
+    const missed = this.isReplicating
+      ? []
+      : (this.#probes.at(-2) ?? this.#probes[0]!).filter((key) => !this.#hasArrived(key));
+    return this.#replicas.readers.flatMap(({ node, probes }) => (missed.some((key) => !probes.has(key)) ? node : []));
+  }
+
+  /** Counts the writes that no replica has, and does not expect them any more. Null: a replica may still have or get them. */
+  takeShortfall(outcome: ReplicaWait["outcome"]): NonNullable<ReplicaWait["shortfall"]> | null {
+    const { ledger } = this.#run.tracker;
+    const isAtRest = outcome === "stalled" || (outcome !== "changing" && this.differing.length === 0);
+    if (!this.#isRead || !isAtRest) return null;
+    const found = this.#listIncomplete().map((key) => ({ key, ...ledger.compare(key, this.#listValues(key))! }));
+    for (const { key } of found) ledger.accept(key, this.#listValues(key));
+    return {
+      lost: found.reduce((sum, { lost }) => sum + lost, 0),
+      older: found.filter(({ isOlder }) => isOlder).length,
+      keys: found.slice(0, 10).map(({ key }) => key),
+    };
+  }
+
+  /** The keys for which no replica shows all acknowledged writes. */
+  #listIncomplete(): readonly string[] {
+    return this.#keys.filter((key) => this.#run.tracker.ledger.compare(key, this.#listValues(key)) !== null);
+  }
+
+  /** The values that any replica holds, with null if too few hold one. */
+  #listValues(key: string): readonly Json[] {
+    const held = this.#listHeld(key);
+    return [...held.flat(), ...(held.length < this.#holders ? [null] : [])];
+  }
+
+  #listHeld(key: string): readonly (readonly Json[])[] {
+    return this.#replicas.readers.map(({ state }) => state?.get(key)).filter((values) => values !== undefined);
+  }
+
+  #differs(key: string): boolean {
+    const held = this.#listHeld(key);
+    return held.length < this.#holders || new Set(held.map(identify)).size > 1;
+  }
+
+  #hasArrived(key: string): boolean {
+    return this.#replicas.readers.filter(({ probes }) => probes.has(key)).length >= this.#holders;
+  }
+}

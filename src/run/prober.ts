@@ -1,0 +1,70 @@
+/** Writes and reads single keys outside of the history, to find out what a node does. */
+
+import type { OpEvent } from "../../checker/history/event.js";
+import type { Client, Completion } from "../core/client.js";
+import type { ClusterClients } from "../core/database.js";
+import type { Op } from "../workload/generate-ops.js";
+import type { TxnMapping } from "../workload/txn.js";
+import type { Probe } from "../workload/workload.js";
+
+/** The keys that kvtest writes for itself begin with this. They are not part of the state of a replica. */
+export const PROBE_PREFIX = "probe";
+
+/** routed: as for a client of the workload whose home is the node. direct: to the node itself. */
+export type Route = "routed" | "direct";
+
+export interface ProbeClient {
+  read(key: string): Promise<Completion>;
+  write(key: string): Promise<Completion>;
+  close(): void;
+}
+
+export class Prober {
+  readonly #clients: ClusterClients;
+  readonly #probe: Probe;
+  /** A process number identifies a session. Those of probes are negative, and never used twice. */
+  #process = 0;
+
+  constructor(clients: ClusterClients, probe: Probe) {
+    this.#clients = clients;
+    this.#probe = probe;
+  }
+
+  open(node: string, route: Route): ProbeClient {
+    const { open, openDirect = open } = this.#clients;
+    return this.wrap((mapping) => (route === "direct" ? openDirect : open)(node, mapping));
+  }
+
+  /** Sends probes through a client of the caller's own making. */
+  wrap(open: (mapping: TxnMapping | null) => Client): ProbeClient {
+    const client = open(this.#probe.mapping ?? null);
+    const process = --this.#process;
+    const send = ({ f, key = null, value = null }: Op) => client.invoke({ f, key, value, process, time: 0 });
+    return {
+      read: (key) => send(this.#probe.read(key)),
+      write: (key) => send(this.#probe.write(key)),
+      close: () => client.close(),
+    };
+  }
+
+  /** Sends one request. `key`: by default one that belongs to the node. */
+  send(kind: "read" | "write", node: string, route: Route, key = this.keyOf(node)): Promise<Completion> {
+    const client = this.open(node, route);
+    return client[kind](key).finally(() => client.close());
+  }
+
+  /** Those of the nodes that accept a write. */
+  async listWriters(nodes: readonly string[], route: Route): Promise<readonly string[]> {
+    const answers = await Promise.all(nodes.map((node) => this.send("write", node, route)));
+    return nodes.filter((_, i) => answers[i]!.type === "ok");
+  }
+
+  keyOf(node: string): string {
+    return `${PROBE_PREFIX}W${this.#clients.homes.indexOf(node) + 1}`;
+  }
+
+  /** Whether an operation of the workload reads one key in the same way as a probe, so that it need not be read again. */
+  isKeyRead({ f, key }: Pick<OpEvent, "f" | "key">): boolean {
+    return key !== null && this.#probe.mapping === undefined && this.#probe.read(key).f === f;
+  }
+}

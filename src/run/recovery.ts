@@ -1,0 +1,111 @@
+/** Waits after a trial until the database serves again what it served before the first fault. */
+
+import type { FailedService, Service } from "../../checker/run/services.js";
+import { isRefusal } from "../core/outcome.js";
+import { LOAD_SHARE, type Run } from "./run-context.js";
+import { chooseRecoveryPatience, waitFor } from "./wait-for.js";
+import { checkDisk } from "./watches.js";
+
+/** Operations per second at the beginning of the wait. It is high, because a healthy database then shows its health at once. */
+const SERVICE_RATE = 200;
+/** The rate is halved at this interval, so that an overloaded database can work off its backlog. */
+const BACK_OFF_MS = 1000;
+
+const ANY_WRITE: Service = { node: null, kind: "write" };
+
+/**
+ * Starts the nodes that are down, while the clients go on. Resolves with true when a write has succeeded, every node has served its
+ * clients, and the nodes that accepted writes in the baseline do so again. `clientsEnded`: the workload has no more operations.
+ */
+export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promise<boolean> {
+  const { cluster, tracker, history, time, signal, observer } = run;
+  const stopBackingOff = backOff(run);
+  try {
+    if (signal.aborted) return false;
+    history.record("reverted", null);
+    observer.phase("recover", "");
+    // The cluster reports each node that does not start again as an exit.
+    const down = (await cluster.restartNodes?.(signal, chooseRecoveryPatience(run))) ?? [];
+    if (down.length > 0) return false;
+    const startMs = time.nowMs();
+    const { missing, refused } = await awaitServices(run, clientsEnded);
+    const failed = missing.flatMap((service) => {
+      const error = tracker.sinceReverted.findError(service);
+      return error !== null && !isRefusal(error) && tracker.beforeFaults.serves(service) ? { ...service, error } : [];
+    });
+    // A node that serves nothing is not also reported for refusing writes.
+    const lost = [...failed, ...refused.filter(({ node }) => !missing.some((one) => (one.node ?? node) === node))];
+    if (!(failed.some(({ node }) => node === null) && (await hasOtherWriter(run))))
+      recordLost(run, lost, time.nowMs() - startMs);
+    return missing.length === 0 && !tracker.hasFailed && !signal.aborted;
+  } finally {
+    stopBackingOff();
+  }
+}
+
+/** Returns a function that stops it. */
+function backOff({ pacer, history, time, baseline, test }: Run): () => void {
+  let cancel = (): void => undefined;
+  const setRate = (rate: number): void => {
+    pacer.setRate(rate, history.now(), false);
+    if (rate / 2 >= test.nodes.length) cancel = time.after(BACK_OFF_MS, () => setRate(rate / 2));
+  };
+  setRate(Math.min(SERVICE_RATE, LOAD_SHARE * (baseline.rate ?? Infinity)));
+  return () => cancel();
+}
+
+/** `missing`: what the clients still lack when the time is up. `refused`: the nodes that do not accept a probe as they did before. */
+async function awaitServices(run: Run, clientsEnded: AbortSignal) {
+  const { cluster, tracker, serving, prober, baseline } = run;
+  const wait = (look: () => boolean | Promise<boolean>, pauseMs: number) =>
+    waitFor(
+      run,
+      () => chooseRecoveryPatience(run),
+      look,
+      () => pauseMs,
+    );
+  const needed = [ANY_WRITE, ...serving.map((node): Service => ({ node, kind: "operation" }))];
+  const listMissing = () => (clientsEnded.aborted ? [] : needed.filter((one) => !tracker.sinceReverted.serves(one)));
+  const awaitWrite = async (node: string): Promise<readonly FailedService[]> => {
+    let error: string | undefined;
+    const accepts = async (): Promise<boolean> => {
+      const answer = await prober!.send("write", node, "routed");
+      ({ error } = answer);
+      return answer.type === "ok";
+    };
+    return (await wait(accepts, 200)).isDone ? [] : [{ node, kind: "write", error: error ?? "" }];
+  };
+  const writers = serving.filter((node) => baseline.services.some((one) => one.node === node && one.kind === "write"));
+  const isFormed = async (): Promise<boolean> => {
+    const responses = await Promise.all(cluster.nodes.map(({ name }) => cluster.isResponding(name, 1000)));
+    return !responses.includes(false) && ((await cluster.isFormed?.()) ?? true);
+  };
+  const [refused] = await Promise.all([
+    // To be the only node that accepts writes is a role, which another node may have taken over.
+    Promise.all(writers.length > 1 ? writers.map(awaitWrite) : []),
+    wait(isFormed, 50),
+    wait(() => listMissing().length === 0, 20),
+  ]);
+  return { missing: listMissing(), refused: refused.flat() };
+}
+
+/** The definition may send all writes to a node that no longer leads. That is not the fault of the database. */
+async function hasOtherWriter({ prober, clients, test, observer }: Run): Promise<boolean> {
+  if (prober === null || clients.openDirect === undefined || clients.serving !== "each") return false;
+  const writers = await prober.listWriters(test.nodes, "direct");
+  if (writers.length > 0)
+    observer.warning(`the writes of the clients fail, but ${writers.join(", ")} accepts them; try writeNodes: leader`);
+  return writers.length > 0;
+}
+
+const ERROR_LENGTH_MAX = 120;
+
+/** Records the services that did not come back. It does not if the run has failed already, because that explains them. */
+export function recordLost(run: Run, lost: readonly FailedService[], waitedMs: number): void {
+  if (lost.length === 0 || run.tracker.hasFailed || run.signal.aborted) return;
+  checkDisk(run);
+  run.history.record("unrecovered", {
+    lost: lost.map((service) => ({ ...service, error: service.error.slice(0, ERROR_LENGTH_MAX) })),
+    waitedMs: Math.round(waitedMs),
+  });
+}

@@ -1,0 +1,184 @@
+/** Reads the state of each replica: with a dump if the database has one, and otherwise key by key. */
+
+import { isArray, type Json, type JsonObject } from "../../checker/base/json.js";
+import { canonical } from "../../checker/history/canonical.js";
+import type { OpEvent } from "../../checker/history/event.js";
+import { DUMP } from "../../checker/history/operation.js";
+import type { ReplicaWait } from "../../checker/run/run-record.js";
+import type { Client, Completion } from "../core/client.js";
+import type { ClusterClients } from "../core/database.js";
+import { homeOfThread } from "../core/datacenters.js";
+import { findConvergenceLimit } from "../core/expectation.js";
+import type { TxnMapping } from "../workload/txn.js";
+import { PROBE_PREFIX, type ProbeClient } from "./prober.js";
+import type { Run } from "./run-context.js";
+
+/** The nodes whose states one read-back compares. */
+export interface Replicas extends Pick<ReplicaWait, "source" | "skipped" | "addsClaim"> {
+  readonly readers: readonly StateReader[];
+  /** Whether this is the last read-back of the run, which compares the whole state. */
+  readonly isLast: boolean;
+  /** Whether the verdict depends on their agreement. */
+  readonly isRequired: boolean;
+  /** Takes note of a successful read of the workload, so that its key need not be read again. */
+  remember(read: OpEvent): void;
+}
+
+/** Stands for whichever node answers, where clients follow the leader and no other node need answer. */
+const THE_LEADER = "the leader";
+
+/** Null: their states cannot be read. */
+export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replicas | null> {
+  const { test, clients, prober, baseline, workload } = run;
+  const { homes, unreadable = [], dump } = clients;
+  const isClaimed = test.claims.includes("converges");
+  const canDump =
+    dump !== undefined &&
+    workload.methods === undefined &&
+    (prober !== null || workload.check !== undefined || isClaimed);
+  if (!canDump && (prober === null || !baseline.services.some(({ kind }) => kind === "read"))) return null;
+  const readable = test.nodes.filter((node) => homes.includes(node) || !unreadable.includes(node));
+  const others = test.convergesIfReadable === true ? readable.filter((node) => !homes.includes(node)) : [];
+  const answers = await Promise.all(others.map(async (node) => prober?.send("read", node, "direct", PROBE_PREFIX)));
+  const addsClaim = answers.some((answer) => answer?.type === "ok");
+  const ofClients = clients.serving === "leader" ? [THE_LEADER] : homes;
+  const nodes = canDump ? test.nodes : isClaimed || addsClaim ? readable : ofClients;
+  const readers = nodes.map((node) => new StateReader(run, node, canDump ? dump : undefined));
+  return {
+    source: canDump ? "dump" : "reads",
+    skipped: test.nodes.filter((node) => !nodes.includes(node)),
+    ...(addsClaim && { addsClaim }),
+    readers,
+    isLast,
+    isRequired:
+      isClaimed || addsClaim || test.claims.includes("durable") || findConvergenceLimit(test.limits ?? []) !== null,
+    remember(read) {
+      if (canDump || prober?.isKeyRead(read) !== true) return;
+      readers.find(({ node }) => node === read.node || node === THE_LEADER)?.remember(read.key!, read);
+    },
+  };
+}
+
+/** The values of each key that has any. There are several if they are concurrent. */
+type State = ReadonlyMap<string, readonly Json[]>;
+
+/** The order of concurrent values does not matter. */
+export const identify = (values: readonly Json[]): string => values.map(canonical).sort().join();
+
+/** Without a dump: the clients for each node, and the attempts for each key. */
+const CLIENTS = 4;
+const ATTEMPTS = 3;
+
+class StateReader {
+  readonly node: string;
+  /** Null: the latest attempt to read it failed. */
+  state: State | null = null;
+  /** The keys of kvtest's own probes that the node has shown. */
+  readonly probes = new Set<string>();
+  readonly #run: Run;
+  readonly #dump: ClusterClients["dump"];
+  /** The answers so far, by key. */
+  readonly #known = new Map<string, readonly Json[]>();
+  #fingerprint: string | null = null;
+
+  constructor(run: Run, node: string, dump: ClusterClients["dump"]) {
+    this.node = node;
+    this.#run = run;
+    this.#dump = dump;
+  }
+
+  remember(key: string, { value, siblings }: Pick<Completion, "value" | "siblings">): void {
+    this.#known.set(key, siblings ?? [value]);
+  }
+
+  forget(keys: readonly string[]): void {
+    for (const key of keys) this.#known.delete(key);
+  }
+
+  /**
+   * Reads what it does not know of `keys` and `probes`, and records the state of `keys` as a dump by `process`. With `isWhole`, the
+   * other keys of a dump count too. Resolves with whether the state differs from the one before.
+   */
+  async read(keys: readonly string[], probes: readonly string[], process: number, isWhole: boolean): Promise<boolean> {
+    const { history } = this.#run;
+    const op = { process, f: DUMP, key: null, value: null, time: 0 };
+    history.invoke(op, this.node);
+    this.forget(probes.filter((key) => !this.probes.has(key)));
+    const error = await (this.#dump === undefined ? this.#readKeys([...keys, ...probes]) : this.#readDump(this.#dump));
+    if (error !== null) {
+      history.complete(op, { type: "fail", value: null, node: this.node, error });
+      this.state = null;
+      return false;
+    }
+    const held = [...this.#known].filter(([, values]) => values.some((value) => value !== null));
+    for (const [key] of held) if (key.startsWith(PROBE_PREFIX)) this.probes.add(key);
+    const wanted = new Set(keys);
+    this.state = new Map(held.filter(([key]) => (isWhole ? !key.startsWith(PROBE_PREFIX) : wanted.has(key))));
+    history.complete(op, { type: "ok", value: Object.fromEntries(this.state), node: this.node });
+    const before = this.#fingerprint;
+    this.#fingerprint = [...this.state]
+      .map(([key, values]) => `${key} ${identify(values)}`)
+      .sort()
+      .join("\n");
+    return before !== this.#fingerprint;
+  }
+
+  /** Resolves with the error, or null. */
+  async #readDump(dump: NonNullable<ClusterClients["dump"]>): Promise<string | null> {
+    const { type, value, error = "" } = await dump(this.node);
+    if (type !== "ok") return error;
+    this.#known.clear();
+    // Clients return an object for a dump.
+    for (const [key, held] of Object.entries((value ?? {}) as JsonObject))
+      this.#known.set(key, isArray(held) ? held : [held]);
+    return null;
+  }
+
+  /** Resolves with the error of the first key that cannot be read, or null. */
+  async #readKeys(keys: readonly string[]): Promise<string | null> {
+    const { signal, baseline } = this.#run;
+    const unknown = keys.filter((key) => !this.#known.has(key));
+    const pending = unknown.values();
+    let error: string | null = null;
+    const work = async (client: ProbeClient): Promise<void> => {
+      for (const key of pending) {
+        let answer = await client.read(key);
+        for (let n = 1; n < ATTEMPTS && answer.type !== "ok"; n++) answer = await client.read(key);
+        if (answer.type === "ok") this.remember(key, answer);
+        // A node that fails for absent keys does so for a probe that has not reached it.
+        else if (!key.startsWith(PROBE_PREFIX) || !baseline.failAbsent.includes(this.node))
+          error ??= answer.error ?? "";
+        if (error !== null || signal.aborted) return;
+      }
+    };
+    const clients = unknown.slice(0, CLIENTS).map(() => this.#open());
+    await Promise.all(clients.map((client) => work(client).finally(() => client.close())));
+    return signal.aborted ? "interrupted" : error;
+  }
+
+  #open(): ProbeClient {
+    const { prober, clients } = this.#run;
+    // Without a prober, `chooseReplicas` creates readers only for dumps.
+    return this.node === THE_LEADER
+      ? prober!.wrap((mapping) => followLeader(clients, 0, mapping))
+      : prober!.open(this.node, "direct");
+  }
+}
+
+/** A client that tries the next node after a failure. */
+export function followLeader({ homes, open }: ClusterClients, thread: number, mapping: TxnMapping | null): Client {
+  let at = thread;
+  let client = open(homeOfThread(homes, at), mapping);
+  return {
+    nodeFor: (op) => client.nodeFor(op),
+    async invoke(op, index) {
+      const completion = await client.invoke(op, index);
+      if (completion.type !== "ok") {
+        client.close();
+        client = open(homeOfThread(homes, ++at), mapping);
+      }
+      return completion;
+    },
+    close: () => client.close(),
+  };
+}

@@ -1,0 +1,159 @@
+/** What the parts of a run share, and how it is set up once the cluster has started and its baseline is known. */
+
+import { errorMessage } from "../../checker/base/text.js";
+import type { Baseline, RunPlan } from "../../checker/run/run-record.js";
+import { effectsOf } from "../../checker/run/vacuity.js";
+import type { System, Time, UndoJournal } from "../../nemesis/index.js";
+import { nameClient } from "../../nemesis/system.js";
+import { NodeStartError } from "../cluster/node.js";
+import type { RunnableTest, StartedDatabase } from "../core/database.js";
+import { datacenterOf, homeOfThread } from "../core/datacenters.js";
+import type { RunObserver } from "../core/observer.js";
+import type { Plan, Trial } from "../core/trial.js";
+import { createLoad } from "../core/load.js";
+import { findProbe, type WorkloadParameters } from "../workload/workload.js";
+import { addCustomFaults } from "./custom-faults.js";
+import type { HistoryWriter } from "./history-writer.js";
+import { ClientThreads } from "./interpreter.js";
+import { Pacer } from "./pacer.js";
+import { Prober } from "./prober.js";
+import { RunTracker } from "./run-tracker.js";
+
+/** What the caller of `runPlan` provides. */
+export interface RunInput extends RunnableTest, StartedDatabase {
+  readonly plan: Plan;
+  readonly journal: UndoJournal;
+  readonly history: HistoryWriter;
+  readonly observer: RunObserver;
+  /** When aborted, the run reverts its faults and stops. */
+  readonly signal: AbortSignal;
+  /** When aborted, the current trial ends early, and the last read-back follows. */
+  readonly endTrials: AbortSignal;
+  /** Where the nodes and the run keep their files. Absent: they have none. */
+  readonly dir?: string;
+  /** Gets the trials so far whenever one begins or ends. */
+  readonly onTrials?: (trials: readonly Trial[]) => void;
+  /** Called after each read-back between two trials. `isSettled`: the replicas had come to rest before it. */
+  readonly onReadBack?: (isSettled: boolean) => void;
+}
+
+/** A cluster with its clients, before any of them has sent an operation of the workload. */
+export interface ConnectedRun extends RunInput {
+  readonly time: Time;
+  /** The system of the cluster, with the user's own faults. */
+  readonly system: System;
+  readonly threads: ClientThreads;
+  /** Null: the workload does not say how it is probed. */
+  readonly prober: Prober | null;
+  /** The nodes that must each serve clients. Empty: any node will do, for example the current leader. */
+  readonly serving: readonly string[];
+}
+
+export interface Run extends ConnectedRun {
+  readonly baseline: Baseline;
+  /** The operations per second of the trials. Null: as many as possible. */
+  readonly rate: number | null;
+  readonly parameters: WorkloadParameters;
+  readonly tracker: RunTracker;
+  /** The load, which continues from trial to trial, and the time of the history at which it began. */
+  readonly pacer: Pacer;
+  readonly startNs: number;
+}
+
+export function prepareRun(input: RunInput): ConnectedRun {
+  const { test, cluster, clients, workload, plan } = input;
+  const { homes } = clients;
+  const probe = findProbe(workload);
+  const open = (thread: number) =>
+    clients.open(
+      homeOfThread(homes, thread),
+      workload.mapping ?? null,
+      plan.needs.clients.find((name) => name === nameClient(thread)),
+    );
+  return {
+    ...input,
+    signal: AbortSignal.any([input.signal, ...(cluster.failed ? [cluster.failed] : [])]),
+    time: cluster.time,
+    system: { ...addCustomFaults(cluster, input.faults), clients: clients.targets },
+    threads: new ClientThreads(test.concurrency, open),
+    prober: probe === null || test.rate === 0 ? null : new Prober(clients, probe),
+    // With leases, a client may wait for its turn for a long time.
+    serving: clients.serving === "each" && workload.leaseMs === undefined ? homes.slice(0, test.concurrency) : [],
+  };
+}
+
+/** Connecting can take long, so it happens before the first fault. @throws NodeStartError if no client can connect */
+export async function connectClients({ threads }: ConnectedRun): Promise<void> {
+  const connecting = threads.processes.map(async (_, thread) => threads.client(thread).connect?.());
+  const results = await Promise.allSettled(connecting);
+  const errors = results.flatMap((result) => (result.status === "rejected" ? [errorMessage(result.reason)] : []));
+  if (errors.length === results.length) throw new NodeStartError(`no client can connect: ${errors[0]}`);
+}
+
+/** Workloads replace their keys a number of times in a run. In a series of trials they do so as often as in a run of this length. */
+const KEY_PERIOD_MS = 15_000;
+
+/** Begins the history with the set-up of the run and its baseline. */
+export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
+  const { test, clients, workload, database, plan, history } = connected;
+  const { seed, concurrency } = test;
+  const timeLimitMs = plan.known.length === 1 ? test.timeLimitMs : Math.min(test.timeLimitMs, KEY_PERIOD_MS);
+  const parameters = { seed, concurrency, homes: clients.homes.length, timeLimitMs };
+  const rate = chooseRate(connected, baseline);
+  const tracker = new RunTracker(workload, baseline);
+  const enough = new AbortController();
+  history.listen((event) => {
+    tracker.add(event);
+    if (tracker.succeeded.operations === test.operations) enough.abort();
+  });
+  history.startClock();
+  history.record("start", describeRun(connected, rate));
+  history.record("baseline", baseline);
+  const pacer = new Pacer(createLoad({ test, workload, support: database.support }, parameters), {
+    clients: concurrency,
+    seed,
+    kindOf: ({ f, value }) => (effectsOf(f, value, workload.operations).writes ? "write" : "read"),
+    maySkip: workload.check !== undefined,
+    onUnsent: (entries) => history.record("unsent", entries),
+  });
+  const endTrials = AbortSignal.any([connected.endTrials, enough.signal]);
+  return { ...connected, endTrials, baseline, rate, parameters, tracker, pacer, startNs: history.now() };
+}
+
+/** The load takes at most this share of what the database sustained in the baseline. */
+export const LOAD_SHARE = 0.8;
+
+/** A limit such as "p99 < 50ms" is a statement about the rate that the user asked for, so with limits that rate stays. */
+function chooseRate({ test, observer }: ConnectedRun, baseline: Baseline): number | null {
+  if (test.rate === null || baseline.rate === null || test.limits !== undefined) return test.rate;
+  const rate = Math.min(test.rate, Math.max(1, Math.floor(LOAD_SHARE * baseline.rate)));
+  if (rate < test.rate)
+    observer.warning(
+      `without faults the database served ${baseline.rate} operations per second, so the clients send ${rate} instead of ${test.rate}`,
+    );
+  return rate;
+}
+
+function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
+  const { test, cluster, clients, workload, data, serving } = run;
+  const { concurrency, timeLimitMs, datacenters, nemesis } = test;
+  const locate = (thread: number) =>
+    datacenters && (datacenterOf(datacenters, homeOfThread(clients.homes, thread)) ?? "");
+  return {
+    serving,
+    optional: cluster.allowsIdleFaults === true ? nemesis.faults : (nemesis.optional ?? []),
+    ...data,
+    untested: [...(nemesis.omitted ?? []), ...(data?.untested ?? [])],
+    readsBack: workload.readBack !== undefined && workload.final === undefined,
+    seesExits: cluster.watchExits !== undefined,
+    ...(workload.operations && { operations: workload.operations }),
+    ...(clients.writesShowLeader === true && { writesShowLeader: true }),
+    ...(clients.writing && { writing: clients.writing }),
+    load: {
+      clients: concurrency,
+      timeLimitMs,
+      rate,
+      datacenters: Array.from({ length: concurrency }, (_, thread) => locate(thread) ?? []).flat(),
+    },
+  };
+}

@@ -1,0 +1,71 @@
+/**
+ * The run loop. It follows the method of any experiment: measure a control, change one thing, and measure again.
+ *
+ * It only acts and records. Every verdict is drawn from the history afterwards, by the rules in `checker/run/README.md`.
+ */
+
+import { setMaxListeners } from "node:events";
+import { listSilentNodes } from "../../checker/run/services.js";
+import { listFaults, type Trial, type TrialResult } from "../core/trial.js";
+import { measureBaseline } from "./baseline.js";
+import { readBack, readBackAll } from "./read-back.js";
+import { beginRun, connectClients, prepareRun, type Run, type RunInput } from "./run-context.js";
+import { runTrial } from "./run-trial.js";
+import { ExitWatch, watchLateness, watchLeader } from "./watches.js";
+
+/** Measures the baseline, runs the trials of the plan, and reads everything back. The history has their events afterwards. */
+export async function runPlan(input: RunInput, measure = measureBaseline): Promise<void> {
+  const connected = prepareRun(input);
+  const { signal, history, clients, threads } = connected;
+  // The wait for each node adds a listener.
+  setMaxListeners(0, signal);
+  const exits = new ExitWatch(connected);
+  const watching = new AbortController();
+  try {
+    await connectClients(connected);
+    const run = beginRun(connected, await measure(connected));
+    exits.recordIn(run);
+    watchLateness(run, watching.signal);
+    watchLeader(run, watching.signal);
+    if (listSilentNodes(run.serving, run.baseline).length === 0) {
+      await runTrials(run);
+      if (!signal.aborted) await readBackAll(run);
+    }
+    history.record("end", { interrupted: input.signal.aborted });
+  } finally {
+    watching.abort();
+    exits.stop();
+    threads.close();
+    clients.close?.();
+  }
+}
+
+/** Runs one trial after the other, each with a read-back, until the plan has no more or the database cannot go on. */
+async function runTrials(run: Run): Promise<void> {
+  const { plan, baseline, history, tracker, time } = run;
+  const trials = plan.trials(baseline);
+  const done: Trial[] = [];
+  const startMs = time.nowMs();
+  let next = trials.next();
+  let canGoOn = !tracker.hasFailed;
+  while (canGoOn && next.done !== true) {
+    const trial = next.value;
+    run.onTrials?.([...done, trial]);
+    const { steps, hasRecovered } = await runTrial(run, trial);
+    done.push(recordDurations(trial, steps));
+    run.onTrials?.(done);
+    next = trials.next({ steps, elapsedMs: time.nowMs() - startMs });
+    canGoOn = hasRecovered && next.done !== true && (await readBack(run)) && !run.endTrials.aborted;
+  }
+  if (next.done === true) history.record("left-out", { untested: next.value, faults: [] });
+  else {
+    const faults = listFaults(plan.known.slice(done.length)).map(({ id }) => id);
+    history.record("left-out", { untested: [{ what: "the remaining trials", why: "the run ended early" }], faults });
+  }
+}
+
+/** A step that waited for an event gets the time that it took, so that a repetition of the run lasts as long. */
+const recordDurations = (trial: Trial, results: TrialResult["steps"]): Trial => ({
+  ...trial,
+  steps: trial.steps.map((step, i) => ({ ...step, forMs: results[i]?.forMs ?? step.forMs })),
+});

@@ -1,0 +1,92 @@
+/** Runs one step of a trial: injects its faults, holds them, and reverts them. */
+
+import { listClients } from "../../nemesis/fault.js";
+import { runSchedule, type ScheduleEvent } from "../../nemesis/run-schedule.js";
+import { type FaultDetails, numberOfClient } from "../../nemesis/system.js";
+import { sleepUntil } from "../../nemesis/timeout.js";
+import type { Step, StepResult } from "../core/trial.js";
+import type { Run } from "./run-context.js";
+import { waitFor } from "./wait-for.js";
+
+/** The first writes after the beginning of a fault may still have got past it, so a failover needs more than one. */
+const FAILOVER_WRITES = 3;
+
+/** Resolves when the time of the step is over, or its `until` has happened, and its faults are reverted. */
+export async function runStep(run: Run, step: Step, endEarly: AbortSignal): Promise<StepResult> {
+  const { test, system, journal, time, history, tracker, threads } = run;
+  const { faults, forMs, until, timeoutMs, waitingClients = [] } = step;
+  const reverting = new AbortController();
+  const failed = new AbortController();
+  const enough = new AbortController();
+  const asksLeader = until === "failover" && system.leader !== undefined;
+  const startMs = time.nowMs();
+  const effective: string[] = [];
+  let beganNs = null as number | null;
+  let writesLeft = until === undefined || asksLeader ? Infinity : until === "failover" ? FAILOVER_WRITES : until;
+  if (timeoutMs !== undefined || waitingClients.length > 0)
+    threads.chooseTimeout = (thread) =>
+      waitingClients.includes(thread) ? Math.max(0, startMs + forMs - time.nowMs()) + test.timeoutMs : timeoutMs;
+  const injection = runSchedule({
+    schedule: faults,
+    system,
+    injector: { journal, time },
+    signal: reverting.signal,
+    watchWrites(onWrite) {
+      tracker.onWrite = (invocation) => {
+        onWrite();
+        if (beganNs !== null && invocation.time >= beganNs && --writesLeft === 0) enough.abort();
+      };
+    },
+    onEvent(event) {
+      if (beganNs === null && asksLeader) void awaitOtherLeader(run, event.value, reverting.signal, enough);
+      beganNs ??= history.now();
+      if (event.phase === "end" && event.value["effective"] === true) effective.push(event.f);
+      recordFault(run, step, event);
+    },
+  });
+  injection.catch(() => failed.abort());
+  const ended = AbortSignal.any([endEarly, failed.signal, enough.signal]);
+  const isTimeOver = await sleepUntil(startMs + forMs, ended, time);
+  // A fault that was to end by now is late, because it waited for a write or the machine is busy. It gets its whole time.
+  if (isTimeOver && faults.every(isBoundedBy(forMs)))
+    await Promise.race([injection, sleepUntil(time.nowMs() + forMs, AbortSignal.any([ended, reverting.signal]), time)]);
+  const isEnough = enough.signal.aborted;
+  const tookMs = Math.ceil(time.nowMs() - startMs) + 1;
+  const sinceBeganMs = Math.ceil((history.now() - (beganNs ?? 0)) / 1e6);
+  threads.chooseTimeout = null;
+  reverting.abort();
+  await injection;
+  const isMeasured = until === "failover" && effective.length > 0 && !endEarly.aborted;
+  const failoverMs = isMeasured && isEnough ? sinceBeganMs : null;
+  if (isMeasured) history.record("failover", { ms: failoverMs });
+  return { forMs: isEnough ? Math.min(forMs, tookMs) : forMs, failoverMs, effective };
+}
+
+/** Whether a fault is planned to end within this time. One that waits for an event without a limit is not. */
+const isBoundedBy =
+  (stepMs: number) =>
+  ({ atMs, forMs, after, withinMs }: Step["faults"][number]): boolean =>
+    atMs + forMs <= stepMs && (after === undefined || withinMs !== undefined);
+
+function recordFault({ history, observer }: Run, { faults }: Step, event: ScheduleEvent): void {
+  const clients = faults.flatMap(({ id, fault }) => (id === event.id ? listClients(fault) : [])).map(numberOfClient);
+  const hitsClients = event.phase === "begin" && clients.length > 0;
+  history.fault(hitsClients ? { ...event, value: { ...event.value, clients } } : event);
+  observer.fault(event);
+}
+
+/** Aborts `found` when a node leads that the fault has not hit. `fault`: the value of its begin event. */
+async function awaitOtherLeader(
+  { system, time }: Run,
+  fault: FaultDetails,
+  signal: AbortSignal,
+  found: AbortController,
+): Promise<void> {
+  const hit: readonly unknown[] = [fault["leader"], fault["nodes"]].flat();
+  const hasOtherLeader = async (): Promise<boolean> => {
+    const leader = (await system.leader?.().catch(() => null)) ?? null;
+    return leader !== null && !hit.includes(leader);
+  };
+  // A fault that did nothing causes no failover, so there is nothing to wait for.
+  if ("nothing" in fault || (await waitFor({ time, signal }, () => Infinity, hasOtherLeader)).isDone) found.abort();
+}

@@ -1,0 +1,74 @@
+/** Records what happens beside the trials: nodes that exit, changes of the leader, and trouble with the machine. */
+
+import type { NodeExit } from "../../checker/run/run-record.js";
+import { describeExit } from "../../checker/run/survival.js";
+import { sleepUntil } from "../../nemesis/timeout.js";
+import { isDiskFull } from "./full-disk.js";
+import type { ConnectedRun, Run } from "./run-context.js";
+
+/** Collects the exits of nodes from the beginning, and records them once the history has begun. */
+export class ExitWatch {
+  readonly stop: () => void;
+  readonly #early: NodeExit[];
+  #run: Run | null = null;
+
+  constructor({ cluster, exits = [] }: ConnectedRun) {
+    this.#early = [...exits];
+    const stop = cluster.watchExits?.((exit) =>
+      this.#run === null ? this.#early.push(exit) : recordExit(this.#run, exit),
+    );
+    this.stop = () => stop?.();
+  }
+
+  recordIn(run: Run): void {
+    this.#run = run;
+    for (const exit of this.#early) recordExit(run, exit);
+  }
+}
+
+function recordExit(run: Run, exit: NodeExit): void {
+  const { history, tracker, observer, plan } = run;
+  // The fault "disk" makes a node report a full disk on purpose.
+  const isFull = checkDisk(run, plan.needs.kinds.includes("disk") ? [] : exit.log);
+  if (exit.allowed === null && exit.state === "running" && !tracker.hasFailed && !isFull)
+    observer.violation(`${describeExit({ ...exit, time: history.now() })}.`);
+  history.record("exit", exit);
+}
+
+/** Records it if the disk of the run is full. Called before a failure is recorded that a full disk would explain. */
+export function checkDisk({ dir, test, history }: Run, log: readonly string[] = []): boolean {
+  const isFull = dir !== undefined && test.simulated !== true && isDiskFull(dir, log);
+  if (isFull) history.record("disk-full", null);
+  return isFull;
+}
+
+const TICK_MS = 100;
+
+/** Records whenever a timer of kvtest is late by more than its own length. The machine then ran the nodes no better. */
+export function watchLateness({ time, history }: Run, stopped: AbortSignal): void {
+  const watch = async (): Promise<void> => {
+    for (let dueMs = time.nowMs() + TICK_MS; await sleepUntil(dueMs, stopped, time); dueMs = time.nowMs() + TICK_MS) {
+      const ms = Math.round(time.nowMs() - dueMs);
+      if (ms > TICK_MS && !stopped.aborted) history.record("late", { ms });
+    }
+  };
+  void watch();
+}
+
+/** Random trials follow each other quickly, and so do their leaders. */
+const LEADER_POLL_MS = { usual: 500, random: 100 };
+
+/** Records each leader that the database reports. Those that come and go between two polls are missed. */
+export function watchLeader({ system, time, test, database, history }: Run, stopped: AbortSignal): void {
+  const pollMs = LEADER_POLL_MS[test.nemesis.random === true ? "random" : "usual"];
+  const watch = async (): Promise<void> => {
+    let latest: string | null = null;
+    do {
+      const leader = (await system.leader?.().catch(() => null)) ?? null;
+      if (leader !== latest && !stopped.aborted) history.record("leader", leader);
+      latest = leader;
+    } while (await sleepUntil(time.nowMs() + pollMs, stopped, time));
+  };
+  // Finding the leader by writing would add operations that the history does not have.
+  if (system.leader !== undefined && database.support.findsLeaderByWrites !== true) void watch();
+}

@@ -1,0 +1,125 @@
+/** What a run measures before its first fault, and what it does with that. The stores are simulated. */
+
+import { expect, test } from "vitest";
+import { pairEvents } from "../../checker/history/pair.js";
+import { judgeHistory } from "../../checker/judge.js";
+import { readRunRecord } from "../../checker/run/run-record.js";
+import type { Time } from "../../nemesis/time.js";
+import { sleep } from "../../nemesis/timeout.js";
+import type { Completion } from "../../src/core/client.js";
+import { findCentre } from "../../src/run/find-leader.js";
+import { createJudgeOptions } from "../../src/run/judge-options.js";
+import type { Invocation } from "../../src/workload/generator.js";
+import { planReference } from "../config/plan-test.js";
+import { simulateEvents } from "../reference/simulate.js";
+
+type Serve = (op: Invocation, node: string, send: () => Promise<Completion>, time: Time) => Promise<Completion>;
+
+/** Runs a linearizable store without a dump, whose requests pass through `serve`. */
+async function runStore(serve: Serve, options: object = {}) {
+  const planned = planReference({
+    simulate: true,
+    mode: "abd",
+    nodes: 3,
+    concurrency: 6,
+    rate: 200,
+    trials: "n2 down, n3 isolated",
+    ...options,
+  });
+  const events = await simulateEvents(planned, {
+    wrap: (clients, _, time) => ({
+      ...clients,
+      serving: "each",
+      dump: undefined,
+      open(node, mapping) {
+        const client = clients.open(node, mapping);
+        return {
+          nodeFor: () => node,
+          close: () => client.close(),
+          invoke: (op) => serve(op, node, () => client.invoke(op), time),
+        };
+      },
+    }),
+  });
+  const history = pairEvents(events);
+  const { status, because } = judgeHistory(history, createJudgeOptions(planned.test, { allowVacuous: false }));
+  return { verdict: `${status}: ${because}`, record: readRunRecord(history)!, history };
+}
+
+const refuse = (op: Invocation, node: string): Completion => ({
+  type: "fail",
+  value: op.value,
+  node,
+  error: "unreachable: HTTP 503",
+});
+
+/** Serves one request every 50 ms, in the order of their arrival. */
+function createQueue(): Serve {
+  let freeMs = 0;
+  return async (_op, _node, send, time) => {
+    freeMs = Math.max(freeMs, time.nowMs()) + 50;
+    await sleep(freeMs - time.nowMs(), time);
+    return send();
+  };
+}
+
+test("a quick store gets the rate of the test", async () => {
+  const { verdict, record } = await runStore((_op, _node, send) => send());
+  expect([verdict, record.load?.rate]).toEqual([expect.stringMatching(/^valid/), 200]);
+  expect(record.baseline?.services).toHaveLength(6);
+});
+
+test("a store at which requests queue up gets less load than it sustained, unless a limit is about that load", async () => {
+  const { verdict, record } = await runStore(createQueue());
+  expect(verdict).toMatch(/^valid/);
+  expect(record.baseline?.rate).toBeGreaterThan(15);
+  expect(record.load?.rate).toBeLessThan(17);
+  expect((await runStore(createQueue(), { expect: "p99 < 10s" })).record.load?.rate).toBe(200);
+});
+
+test("a store whose queue is longer than the timeout of its clients gets less load, and is not accused", async () => {
+  let freeMs = 0;
+  const { verdict, record } = await runStore(async (op, node, send, time) => {
+    freeMs = Math.max(freeMs, time.nowMs()) + 250;
+    const waitMs = freeMs - time.nowMs();
+    await sleep(Math.min(waitMs, 1000), time);
+    return waitMs > 1000 ? { type: "fail", value: op.value, node, error: "timeout" } : send();
+  });
+  expect(verdict).not.toMatch(/^invalid/);
+  expect(record.load?.rate).toBeLessThan(4);
+});
+
+test("a store that is only far away keeps its load", async () => {
+  const { record } = await runStore((_op, _node, send, time) => sleep(200, time).then(send));
+  expect([record.baseline?.rate, record.load?.rate]).toEqual([null, 200]);
+});
+
+test("a node that serves nothing ends the run before any operation, with the line that the definition lacks", async () => {
+  const { verdict, history } = await runStore(async (op, node, send) => (node === "n2" ? refuse(op, node) : send()));
+  expect(verdict).toMatch(/^unknown: .*n2 served no operation even without faults .*"clientNodes: \[n1, n3\]"/);
+  expect([history.operations, history.faults]).toEqual([[], []]);
+});
+
+test("a node that answers with an error for absent keys is not asked for them, and the pass says so", async () => {
+  const { verdict } = await runStore(async (op, node, send) => {
+    const answer = await send();
+    return node === "n3" && op.f === "read" && answer.value === null ? refuse(op, node) : answer;
+  });
+  expect(verdict).toMatch(/^valid: .*Reads at all 3 nodes agree.*Not tested: the read-back of absent keys \(n3 fails/);
+});
+
+test("without a dump, each key is read once at each node after a trial", async () => {
+  let reads = 0;
+  const { history } = await runStore((op, _node, send) => {
+    reads += Number(op.f === "read" && op.key?.startsWith("k") === true);
+    return send();
+  });
+  expect(reads).toBe(history.operations.filter(({ f }) => f === "read").length);
+});
+
+test("the centre of the traffic is the node with which all others talk, if they hardly talk to each other", () => {
+  const find = (bytes: { readonly [pair: string]: number }) =>
+    findCentre(["a", "b", "c"], (x, y) => bytes[x + y] ?? bytes[y + x] ?? 0);
+  expect(find({ ab: 900, bc: 1000, ac: 100 })).toBe("b");
+  expect([find({ ab: 900, bc: 1000, ac: 500 }), find({ ab: 900 }), find({})]).toEqual([null, null, null]);
+});

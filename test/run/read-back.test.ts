@@ -1,0 +1,64 @@
+/** Every trial has its own result, whatever the workload. The stores are simulated. */
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { runTest } from "../../src/config/run-test.js";
+import type { Trial } from "../../src/core/trial.js";
+import { listTableCells } from "../../src/report/trial-table.js";
+import { freshDir } from "../cli/kvtest.js";
+import { planReference } from "../config/plan-test.js";
+
+const CALM: Trial = { name: "calm", steps: [{ faults: [], forMs: 1000 }] };
+const KILL: Trial = {
+  name: "leader killed",
+  steps: [{ faults: [{ id: "f1", atMs: 500, forMs: 2000, fault: { f: "kill", who: "leader" } }], forMs: 3000 }],
+};
+const TRIALS = [{ ...CALM, name: "before" }, KILL, { ...CALM, name: "after" }];
+
+/** The follower that takes over lacks the latest writes. */
+const LOSSY = { writeQuorum: 0, replicationDelay: "200..300", set: { failover: "naive" } };
+
+async function run(options: object, failFast = false) {
+  const planned = planReference({ simulate: true, nodes: 3, rate: 100, ...options });
+  const { table, verdict, dir } = await runTest({ ...planned, written: TRIALS }, { out: freshDir(), failFast });
+  const [heading = [], ...rows] = listTableCells(table!);
+  const column = (name: string) => rows.map((row) => row[heading.findIndex((text) => text.startsWith(name))]);
+  return { column, verdict, history: readFileSync(join(dir, "history.jsonl"), "utf8") };
+}
+
+const WORKLOADS = ["set", "counter", "list-append", "total-queue", "bank", "register"];
+
+test.each(WORKLOADS)("a correct store keeps the writes of %s in every trial", async (workload) => {
+  const { column, verdict } = await run({ mode: "raft", workload });
+  expect([verdict.status, verdict.lostWrites], verdict.because).toEqual(["valid", { count: 0, possibly: 0 }]);
+  expect([column("writes kept"), column("replicas agree")]).toEqual([Array(3).fill("yes"), Array(3).fill("yes")]);
+});
+
+test.each(["set", "counter", "list-append"])("lost writes of %s are in the row of their trial", async (workload) => {
+  const { column } = await run({ ...LOSSY, workload });
+  expect(column("writes kept").slice(0, 2)).toEqual(["yes", expect.stringMatching(/^\d+ lost$/)]);
+});
+
+test("the checker of a workload says up to which trial its property held", async () => {
+  const { column, verdict } = await run({ ...LOSSY, workload: "set", expect: "set" });
+  expect([verdict.status, ...column("set").slice(0, 2)]).toEqual(["invalid", "yes", "no"]);
+});
+
+test.each(["set", "register"])(
+  "--fail-fast begins no trial after the one that proves a violation of %s",
+  async (workload) => {
+    const options = { ...LOSSY, workload, expect: workload === "set" ? "set" : "linearizable" };
+    const [fast, whole] = [await run(options, true), await run(options)];
+    expect([
+      fast.verdict.status,
+      fast.history.includes('"name":"after"'),
+      whole.history.includes('"name":"after"'),
+    ]).toEqual(["invalid", false, true]);
+  },
+);
+
+test("--fail-fast does not take a queue that was not drained yet for one that lost its elements", async () => {
+  const { verdict, column } = await run({ mode: "raft", workload: "total-queue" }, true);
+  expect([verdict.status, column("trial")]).toEqual(["valid", TRIALS.map(({ name }) => name)]);
+});
