@@ -1,4 +1,4 @@
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import type { LeaderConfig } from "../../src/reference/server/protocol/wire.js";
 import { type ReferenceCluster, startReferenceCluster } from "../../src/reference/start-cluster.js";
 import { ReplicaConnection } from "../../src/reference/connection.js";
@@ -81,9 +81,11 @@ test("a stopped node can be killed, and stopping the cluster ends stopped nodes 
 
 test("when one node cannot start, all are stopped and the error names its log", async () => {
   const dir = freshDir();
-  const impossible = { ...protocol, mode: "none" as never };
+  // With this, Node.js refuses to start.
+  vi.stubEnv("NODE_OPTIONS", "--no-such-option");
+  onTestFinished(() => void vi.unstubAllEnvs());
   await expect(
-    startReferenceCluster({ nodes: ["n1", "n2"], protocol: impossible, fsync: true, seed: 1, dir, portBase: null }),
+    startReferenceCluster({ nodes: ["n1", "n2"], protocol, fsync: true, seed: 1, dir, portBase: null }),
   ).rejects.toThrow(/its log: .*\.log/);
   expect(listProcesses(dir)).toEqual([]);
 });
