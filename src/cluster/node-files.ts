@@ -38,7 +38,7 @@ export interface NodeFilesOptions {
   readonly commands?: string;
   /** The nodes are servers of this machine, so clients may need its sockets. Default: false. */
   readonly keepsSockets?: boolean;
-  /** Called if the nodes have no boundary, or started with earlier files. Default: nobody is told. */
+  /** Called if the nodes have no boundary, or started with earlier files. Default: no warning is given. */
   readonly warn?: (text: string) => void;
 }
 
