@@ -14,7 +14,7 @@ import { BY_CHOICE, Saturation } from "./forced.js";
 import { type Programs, SEVERAL_WRITERS } from "./programs.js";
 import { isValidOrder } from "./replay.js";
 import { type OrderChoice, scheduleOperations } from "./schedule.js";
-import { tryOrders } from "./trial.js";
+import { tryOrders } from "./try-orders.js";
 
 export type OrderSearchResult =
   /** An order, verified by replaying it. */

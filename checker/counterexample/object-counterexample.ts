@@ -23,7 +23,7 @@ const LISTED_MAX = 40;
 /** Limit for the operations among which `findCauses` chooses the fewest. */
 const MINIMIZED_MAX = 256;
 
-interface Finding {
+interface KeyViolation {
   readonly key: string | null;
   readonly prefix: string;
   readonly model: Model<unknown>;
@@ -38,7 +38,7 @@ interface Finding {
   readonly budget: RemainingSteps;
 }
 
-export function explainObject(finding: Finding): Counterexample {
+export function explainObject(finding: KeyViolation): Counterexample {
   const { key, prefix, model, shrunk, until, stuck } = finding;
   const { operations, withReads, isReduced } = shrunk;
   const cut =
@@ -76,10 +76,11 @@ export function explainObject(finding: Finding): Counterexample {
   };
 }
 
-const isTextKey = ({ model, history }: Finding): boolean => builtInName(model) === "kv" && isText(model.init, history);
+const isTextKey = ({ model, history }: KeyViolation): boolean =>
+  builtInName(model) === "kv" && isText(model.init, history);
 
 /** For a history that cannot be shortened: the operation that no order can pass, with those that overlap it. */
-function explainStuck(finding: Finding, { operation, state }: NonNullable<Finding["stuck"]>): Counterexample {
+function explainStuck(finding: KeyViolation, { operation, state }: NonNullable<KeyViolation["stuck"]>): Counterexample {
   const { key, prefix, model, history } = finding;
   const before = history.filter((op) => op.invoked < endOf(operation));
   const shown = before.filter((op) => op.type === "ok" && endOf(op) > operation.invoked);
@@ -96,7 +97,7 @@ function explainStuck(finding: Finding, { operation, state }: NonNullable<Findin
  * Further operations that a reader needs beside the end of a history: the last write that set the whole state, the writes
  * of what was read, and as many as it takes to make the counterexample illegal by itself.
  */
-function findCauses(finding: Finding, shown: readonly Operation[]): readonly Operation[] {
+function findCauses(finding: KeyViolation, shown: readonly Operation[]): readonly Operation[] {
   const { model, history, shrunk, isIllegal, budget } = finding;
   const named = new Set(shown.map((op) => op.invoked));
   const others = shrunk.withReads.filter((op) => !named.has(op.invoked));

@@ -7,7 +7,7 @@ import { checkPath, type CheckResult } from "../run/check-path.js";
 import { inputInWords } from "../run/check-input.js";
 import { type CheckFlags, MAP_OPTION } from "../run/check-options.js";
 import { CHECK_SETTINGS, CHECKABLE_NAMES } from "../run/check-subject.js";
-import { addFindings } from "../report/finding.js";
+import { addFindings } from "../report/diagnosis-text.js";
 import type { Diagnosis } from "../report/violations.js";
 import { requireNoInput } from "../core/inputs.js";
 import { describeFailure, exitCodeOf, warn } from "./exit.js";

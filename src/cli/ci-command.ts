@@ -20,7 +20,7 @@ import { ProgressLine } from "./progress-line.js";
 import { locatePage } from "./pages.js";
 import { handleShutdown } from "./signals.js";
 import { escapeInvisible } from "../report/chart/html.js";
-import { wrap } from "../report/finding.js";
+import { wrap } from "../report/diagnosis-text.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { recordInput, requireNoInput } from "../core/inputs.js";
 import { paint, readTerminalStyle, type Style } from "./verdict-text.js";

@@ -17,7 +17,7 @@ import { describePreflight } from "../setup/doctor/try-database.js";
 import { REFERENCE } from "../reference/reference.js";
 import { EXIT, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly, hideUnlessAll, listGivenOptions } from "./given-options.js";
-import { startTrial } from "./start-trial.js";
+import { tryOut } from "./try-out.js";
 import { addOptions, readTestFlags } from "./test-options.js";
 import { paint, readTerminalStyle } from "./verdict-text.js";
 
@@ -99,7 +99,7 @@ const hasOwnDefinition = async (): Promise<boolean> =>
 
 async function tryDefinition(file: string, flags: object, isJson: boolean): Promise<void> {
   const loaded = withOptions(await requireDatabase(file), readTestFlags(flags));
-  const facts = await startTrial(loaded, async ({ cluster, preflight }, { definition, locate }) => {
+  const facts = await tryOut(loaded, async ({ cluster, preflight }, { definition, locate }) => {
     const started = `${cluster.nodes.map(({ name }) => name).join(", ")} are ready`;
     const result = await preflight(definition);
     if (result.mistake !== null) throw new DefinitionError(definition.name, result.mistake, locate);

@@ -23,7 +23,7 @@ import { learnReplies } from "../setup/init/learn.js";
 import { SUITE, WORKFLOW, writeProject } from "../setup/init/write-project.js";
 import { UsageError } from "./exit.js";
 import { allowOnly, hideUnlessAll } from "./given-options.js";
-import { startTrial } from "./start-trial.js";
+import { tryOut } from "./try-out.js";
 
 const START_EXAMPLE = "python3 store.py --port {port} --data {data} --peers {peers}";
 
@@ -150,17 +150,17 @@ async function describeOwnStore(dir: string, given: InitFlags) {
   const tryDraft = async (): ReturnType<typeof learnReplies> => {
     const source = await loadDatabase({ ...draft, ...intended, ...tried }, resolve(dir));
     if (!source.ok) throw new UsageError("invalid options:", source.problems);
-    return startTrial(
+    return tryOut(
       withOptions(source.value, { nodes: draft.nodes === undefined ? flags.nodes : undefined }),
-      async (trial, { definition, cwd }) => {
+      async (started, { definition, cwd }) => {
         process.stderr.write(`trying ${describeRequests(tried)}\n`);
         // If it fails, the user goes on from what has been learned.
-        const preflight: typeof trial.preflight = (corrected) => {
+        const preflight: typeof started.preflight = (corrected) => {
           const { name, requests } = findTemplates(corrected)!;
           tried = { [name]: requests };
-          return trial.preflight(corrected);
+          return started.preflight(corrected);
         };
-        return learnReplies({ ...trial, preflight }, definition, { ...intended, ...tried }, cwd);
+        return learnReplies({ ...started, preflight }, definition, { ...intended, ...tried }, cwd);
       },
     ).catch((error: unknown) => {
       const { cause } = error instanceof UsageError ? error : {};

@@ -10,7 +10,7 @@ import { findDetails } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { capitalize } from "../report/chart/format.js";
 import { escapeInvisible } from "../report/chart/html.js";
-import { formatFindings, formatTrialTable, listUndecided, wrap } from "../report/finding.js";
+import { formatFindings, formatTrialTable, listUndecided, wrap } from "../report/diagnosis-text.js";
 import type { Diagnosis } from "../report/violations.js";
 import { locateUnknown } from "./pages.js";
 import { paint, type Style } from "./verdict-text.js";

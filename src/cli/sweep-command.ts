@@ -68,7 +68,7 @@ import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { TimeEstimate, relativePath } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { addHiddenOptions } from "./test-options.js";
-import { wrap } from "../report/finding.js";
+import { wrap } from "../report/diagnosis-text.js";
 import { readTerminalStyle } from "./verdict-text.js";
 
 interface Flags {

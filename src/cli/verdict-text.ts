@@ -10,7 +10,7 @@ import type { Counterexample, LinearizabilityDetails } from "../../checker/linea
 import { listOrderLines, listSteps } from "../../checker/counterexample/steps.js";
 import type { Validity, Verdict } from "../../checker/verdict.js";
 import { explainPattern } from "../report/patterns.js";
-import { wrap } from "../report/finding.js";
+import { wrap } from "../report/diagnosis-text.js";
 import { escapeInvisible } from "../report/chart/html.js";
 
 const COLOUR = { valid: "green", unknown: "yellow", invalid: "red" } as const;

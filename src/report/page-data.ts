@@ -18,8 +18,8 @@ import { capitalize, formatDuration, formatList, formatNumber, truncate } from "
 import { collectFaults, endOfHistory, type RecordedFault, tookEffect } from "./chart/spans.js";
 import { describeNemesis, describeStore, describeWorkload } from "./describe.js";
 import { describeRecordedFault } from "./fault-text.js";
-import { listUndecided } from "./finding.js";
-import { type CheckerDetails, readCheckerDetails } from "./findings.js";
+import { listUndecided } from "./diagnosis-text.js";
+import { type CheckerDetails, readCheckerDetails } from "./checker-details.js";
 import { describeLanes } from "./lanes.js";
 import { compilePlots } from "./latency-plot.js";
 import { chooseMessageFormat } from "./message-format.js";

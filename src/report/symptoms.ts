@@ -22,7 +22,7 @@ import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { hasStopped, type Recording, type Scene } from "./causes.js";
 import { toShownOperation, truncate } from "./chart/format.js";
 import { endOfHistory } from "./chart/spans.js";
-import type { CheckerDetails } from "./findings.js";
+import type { CheckerDetails } from "./checker-details.js";
 import { findPattern } from "./patterns.js";
 
 /** One kind of violation, as often as it occurred. */

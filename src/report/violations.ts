@@ -29,7 +29,7 @@ import {
 } from "./causes.js";
 import { capitalize, formatKey, formatList, toShownOperation } from "./chart/format.js";
 import { collectFaults } from "./chart/spans.js";
-import { readCheckerDetails } from "./findings.js";
+import { readCheckerDetails } from "./checker-details.js";
 import type { Proof } from "./messages.js";
 import { explainPattern, rankHarm } from "./patterns.js";
 import type { ReportInput } from "./report-input.js";

@@ -8,7 +8,7 @@ import type { RunObserver } from "../core/observer.js";
 import { hideValues } from "../core/secrets.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { describeSubject } from "../report/describe.js";
-import { addFindings } from "../report/finding.js";
+import { addFindings } from "../report/diagnosis-text.js";
 import { chooseMessageFormat } from "../report/message-format.js";
 import { selectMessages } from "../report/messages.js";
 import type { NodeLog } from "../report/report-input.js";

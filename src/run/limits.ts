@@ -19,7 +19,7 @@ interface LimitResult {
   readonly explanation: string;
 }
 
-type Findings = Pick<RunVerdict, "verdicts" | "lostWrites">;
+type Judged = Pick<RunVerdict, "verdicts" | "lostWrites">;
 
 /** A checker that is named after the limit, such as "p99 < 50ms". @throws if the text is no limit */
 export function createLimitChecker(text: string): Checker {
@@ -41,7 +41,7 @@ export function createLimitChecker(text: string): Checker {
   };
 }
 
-function measureLimit(limit: Limit, history: History, verdict: Findings): LimitResult {
+function measureLimit(limit: Limit, history: History, verdict: Judged): LimitResult {
   const { metric } = limit;
   if (metric === "converges within") return measureConvergence(limit, verdict);
   if (metric === "lost writes") return compare(limit, countLostWrites(limit, verdict));
@@ -69,7 +69,7 @@ function compareLowerBound(limit: Limit, least: number, why: string): LimitResul
 }
 
 /** Replicas are read in rounds, so they agreed at some time between the last round that differed and the next one. */
-function measureConvergence(limit: Limit, verdict: Findings): LimitResult {
+function measureConvergence(limit: Limit, verdict: Judged): LimitResult {
   const { timeToAgreeMs: value = null, differedForMs = 0 } =
     (findDetails(verdict.verdicts, "converges") as ConvergenceDetails | null) ?? {};
   if (value !== null && (isWithin(limit, value) || !isWithin(limit, differedForMs)))
@@ -92,7 +92,7 @@ const isWithin = ({ comparison, bound }: Limit, value: number): boolean =>
     "=": value === bound,
   })[comparison];
 
-function countLostWrites(limit: Limit, { lostWrites }: Findings): number | string {
+function countLostWrites(limit: Limit, { lostWrites }: Judged): number | string {
   if (lostWrites === null) return "lost writes were not measured";
   const least = lostWrites.count;
   const most = least + lostWrites.possibly;

@@ -3,7 +3,7 @@ import type { Json } from "../../checker/base/json.js";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
-import { describeExample, formatTrialTable } from "../../src/report/finding.js";
+import { describeExample, formatTrialTable } from "../../src/report/diagnosis-text.js";
 import { diagnose } from "../../src/report/violations.js";
 
 type Events = readonly object[];

@@ -4,7 +4,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { readCheckerDetails } from "../../src/report/findings.js";
+import { readCheckerDetails } from "../../src/report/checker-details.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { storeOf } from "../reference/simulate.js";

@@ -10,7 +10,7 @@ import type { CompletionDetails } from "../../../checker/run/completion.js";
 import { listLeaderships } from "../../../checker/run/leaders.js";
 import { listTrials, markLoad } from "../../../checker/run/run-record.js";
 import { definitionOf, FAULT_KINDS } from "../../../nemesis/fault.js";
-import { describeExample, describeRest, drawPicture } from "../../report/finding.js";
+import { describeExample, describeRest, drawPicture } from "../../report/diagnosis-text.js";
 import { diagnose } from "../../report/violations.js";
 import type { JudgedHistory } from "../../run/result.js";
 

@@ -10,7 +10,7 @@ import { checkHistory, type CheckOptions, loadHistory } from "../../../checker/c
 import type { ReadHistory } from "../../../checker/history/reader.js";
 import type { ClaimName, RunVerdict } from "../../../checker/judge.js";
 import { chooseWorkload } from "../../../checker/workload/detect.js";
-import { addFindings } from "../../report/finding.js";
+import { addFindings } from "../../report/diagnosis-text.js";
 import { diagnose } from "../../report/violations.js";
 import { createLimitChecker } from "../../run/limits.js";
 import type { RunResult } from "../../run/result.js";

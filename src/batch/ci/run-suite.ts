@@ -9,7 +9,7 @@ import type { SuiteTest } from "../../config/suite.js";
 import type { RunObserver } from "../../core/observer.js";
 import { hideInCommand, hideSecrets } from "../../core/secrets.js";
 import { UsageError } from "../../core/usage-error.js";
-import { formatFindings, formatTrialTable } from "../../report/finding.js";
+import { formatFindings, formatTrialTable } from "../../report/diagnosis-text.js";
 
 /** unknown: inconclusive, and the suite does not accept that as passed. */
 export type TestOutcome = "pass" | "fail" | "unknown";

@@ -6,7 +6,7 @@ import type { Figures, KindFigures } from "../../../checker/run/performance-deta
 import { measurePerformance } from "../../../checker/run/performance.js";
 import type { TestSpec } from "../../core/test-spec.js";
 import { truncate } from "../../report/chart/format.js";
-import { latencySchema, readCheckerDetails } from "../../report/findings.js";
+import { latencySchema, readCheckerDetails } from "../../report/checker-details.js";
 import type { JudgedHistory } from "../../run/result.js";
 
 const status = z.enum(["valid", "unknown", "invalid"]);

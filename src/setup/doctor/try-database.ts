@@ -16,7 +16,7 @@ import type { DefinedDatabase } from "../../database/create-database.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
 import { hideSecretsInLogs } from "../../run/node-logs.js";
 
-export interface Trial {
+export interface TriedCluster {
   readonly cluster: ReachableCluster;
   /** Each call uses new keys. @throws UsageError if a node exits */
   readonly preflight: (definition: DatabaseDefinition) => Promise<PreflightResult>;
@@ -29,7 +29,7 @@ export interface Trial {
 export async function tryDatabase<T>(
   { test, database }: Pick<PlannedTest, "test" | "database">,
   signal: AbortSignal,
-  work: (trial: Trial) => Promise<T>,
+  work: (started: TriedCluster) => Promise<T>,
 ): Promise<T> {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-preflight-"));
   const keyPrefix = OWN_PREFIX + Date.now().toString(36);
@@ -40,7 +40,7 @@ export async function tryDatabase<T>(
     // The cluster of a definition has endpoints.
     const cluster = started.cluster as ReachableCluster;
     const { cwd } = (database as DefinedDatabase).chosen;
-    const preflight: Trial["preflight"] = async (definition) => {
+    const preflight: TriedCluster["preflight"] = async (definition) => {
       const result = await inspectCluster(cluster, { definition, cwd, keyPrefix: `${keyPrefix}t${count++}`, signal });
       const exit = result.exits.find(({ allowed }) => allowed === null);
       if (exit === undefined) return result;

@@ -6,7 +6,7 @@ import { DefinitionError, type PreflightResult } from "../../database/preflight/
 import type { DatabaseDefinition } from "../../database/definition.js";
 import type { TemplateFields } from "../../database/templates/protocols.js";
 import { UsageError } from "../../core/usage-error.js";
-import type { Trial } from "../doctor/try-database.js";
+import type { TriedCluster } from "../doctor/try-database.js";
 import { askNodes, chooseNodes, describeAnswers } from "./ask-nodes.js";
 
 /** The fields of a definition that depend on replies. */
@@ -20,7 +20,7 @@ const CORRECTIONS_MAX = 16;
  * @throws DefinitionError for a mistake without a correction; UsageError if no write succeeds
  */
 export async function learnReplies(
-  { cluster, preflight }: Trial,
+  { cluster, preflight }: TriedCluster,
   definition: DatabaseDefinition,
   first: Learned,
   cwd: string,

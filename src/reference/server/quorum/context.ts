@@ -7,7 +7,7 @@ import type { Effect, Members } from "../protocol/protocol.js";
 import type { Versioning } from "../protocol/versioning.js";
 import type { KeyStore } from "./key-store.js";
 import type { QuorumMessage } from "./message.js";
-import type { Placement } from "./placement.js";
+import type { KeyPlacement } from "./key-placement.js";
 
 export interface ReplicaContext<State extends Json> {
   readonly config: QuorumConfig;
@@ -16,7 +16,7 @@ export interface ReplicaContext<State extends Json> {
   readonly delay: ReplicationDelay;
   readonly incarnation: Incarnation;
   readonly store: KeyStore<State>;
-  readonly placement: Placement;
+  readonly placement: KeyPlacement;
 }
 
 export function sendMessage<State extends Json>(to: NodeName, message: QuorumMessage<State>, effects: Effect[]): void {

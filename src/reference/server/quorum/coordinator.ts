@@ -19,7 +19,7 @@ import {
   type PendingRead,
   type PendingWrite,
 } from "./operation.js";
-import { uniteGroups } from "./placement.js";
+import { uniteGroups } from "./key-placement.js";
 
 /** Fraction of the timeout after which a stand-in takes over for a replica that has not answered. */
 const STAND_IN_AFTER = 1 / 4;

@@ -26,7 +26,7 @@ import { KeyStore } from "./key-store.js";
 import { type ReplicaContext, sendMessage } from "./context.js";
 import { decodeMessage, type QuorumMessage } from "./message.js";
 import { RangeTransfer } from "./range-transfer.js";
-import { Placement } from "./placement.js";
+import { KeyPlacement } from "./key-placement.js";
 import type { Versioning } from "../protocol/versioning.js";
 
 export class QuorumCore<State extends Json> implements Core {
@@ -48,7 +48,7 @@ export class QuorumCore<State extends Json> implements Core {
       delay: new ReplicationDelay(config.replicationDelayMs, members),
       incarnation,
       store: new KeyStore(() => incarnation.writerName(members.self), versioning),
-      placement: new Placement(config, members),
+      placement: new KeyPlacement(config, members),
     };
     this.#context = context;
     this.#coordinator = new Coordinator(context);

@@ -5,7 +5,7 @@ import type { Members } from "../protocol/protocol.js";
 import { Ring } from "./ring.js";
 import { initialView, type RingView } from "./view.js";
 
-export class Placement {
+export class KeyPlacement {
   readonly #names: readonly NodeName[];
   readonly #peers: readonly NodeName[];
   readonly #config: QuorumConfig;

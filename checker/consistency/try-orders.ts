@@ -16,7 +16,7 @@ import type { EdgeList } from "./cycle.js";
 import { spend, type StepBudget } from "./finding.js";
 import { NONE, type Programs } from "./programs.js";
 
-export type TrialResult =
+export type SearchResult =
   | { readonly kind: "order"; readonly nodes: readonly number[] }
   | { readonly kind: "none" }
   /** `placed`: the largest number of operations placed at one time. */
@@ -27,7 +27,7 @@ const DEPARTURES = [0, 1 / 256, 1 / 32, 1 / 4];
 const SHARE = 1 / 8;
 
 /** `edges`: acyclic constraints that every order must satisfy. */
-export const tryOrders = (programs: Programs, edges: EdgeList, budget: StepBudget): TrialResult => {
+export const tryOrders = (programs: Programs, edges: EdgeList, budget: StepBudget): SearchResult => {
   const length = programs.begun.reduce((most, index) => Math.max(most, index), 0);
   let placed = 0;
   const whole = budget.stepsMax - budget.steps;
@@ -35,7 +35,7 @@ export const tryOrders = (programs: Programs, edges: EdgeList, budget: StepBudge
     const last = departure === Number.POSITIVE_INFINITY;
     const stepsMax = last ? budget.stepsMax : Math.min(budget.stepsMax, budget.steps + whole * SHARE);
     const part: StepBudget = { steps: budget.steps, stepsMax };
-    const tried = new Trial(programs, edges, departure).run(part);
+    const tried = new OrderSearch(programs, edges, departure).run(part);
     budget.steps = part.steps;
     if (tried.kind === "order" || (tried.kind === "none" && last)) return tried;
     if (tried.kind === "budget") placed = Math.max(placed, tried.placed);
@@ -54,7 +54,7 @@ interface Fork {
 /** Limits the memory for explored states to 200 MB. */
 const REMEMBERED_MAX = 1e8;
 
-class Trial {
+class OrderSearch {
   readonly #programs: Programs;
   readonly #edges: EdgeList;
   readonly #departure: number;
@@ -95,7 +95,7 @@ class Trial {
     }
   }
 
-  run(budget: StepBudget): TrialResult {
+  run(budget: StepBudget): SearchResult {
     const forks: Fork[] = [];
     let placed = 0;
     let forward = true;

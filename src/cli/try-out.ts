@@ -9,14 +9,14 @@ import type { LoadedTest } from "../config/load.js";
 import { requirePlan } from "../config/plan.js";
 import { requireResources, chooseNetwork } from "../config/requirements.js";
 import type { PreparedPrograms } from "../core/database.js";
-import { type Trial, tryDatabase } from "../setup/doctor/try-database.js";
+import { type TriedCluster, tryDatabase } from "../setup/doctor/try-database.js";
 import { UsageError, AlreadyDone } from "./exit.js";
 import { handleShutdown } from "./signals.js";
 
 /** The command may start again in private namespaces, so nothing should be printed before. @throws UsageError */
-export async function startTrial<T>(
+export async function tryOut<T>(
   loaded: LoadedTest,
-  work: (trial: Trial, chosen: ChosenDatabase) => Promise<T>,
+  work: (started: TriedCluster, chosen: ChosenDatabase) => Promise<T>,
 ): Promise<T> {
   const planned = requirePlan(loaded);
   const { database } = planned;
@@ -31,9 +31,9 @@ export async function startTrial<T>(
   process.stderr.write(`starting ${test.nodes.join(", ")}\n`);
   const shutdown = handleShutdown(() => undefined);
   try {
-    return await tryDatabase({ test, database }, shutdown.signal, (trial) => {
-      shutdown.onEmergency(() => trial.cluster.killNow());
-      return work(trial, chosen);
+    return await tryDatabase({ test, database }, shutdown.signal, (started) => {
+      shutdown.onEmergency(() => started.cluster.killNow());
+      return work(started, chosen);
     });
   } finally {
     shutdown.release();
