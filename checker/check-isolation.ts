@@ -218,6 +218,8 @@ const verdict = (
     checker: "isolation",
     because: because + describeLostAppends(empty.lostAppends),
     witness: status === "invalid" ? eventsOf(history, txns) : [],
+    ...(empty.lostAppends !== undefined &&
+      empty.lostAppends.judged > 0 && { lostWrites: { count: empty.lostAppends.lost, possibly: 0 } }),
     details: {
       ...empty,
       decided: true,

@@ -19,11 +19,11 @@ import { checkProtocol } from "./run/protocol.js";
 import { checkStaleness } from "./staleness/staleness.js";
 import { checkVacuity } from "./run/vacuity.js";
 import { checkIntact } from "./shapes.js";
-import { SEVERITY, type Validity, type Verdict, worstValidity } from "./verdict.js";
+import { type LostWrites, SEVERITY, type Validity, type Verdict, worstValidity } from "./verdict.js";
 import { checkWorkload, checkerForWorkload, type CheckableWorkload, WORKLOAD_CHECKERS } from "./workload/workload.js";
 import { errorMessage } from "./base/text.js";
 import { checkCompletion, checkRecovery } from "./run/completion.js";
-import { countLostWrites, describeLostWrites, type LostWrites } from "./run/lost-writes.js";
+import { countLostWrites, describeLostWrites } from "./run/lost-writes.js";
 import { readRunRecord } from "./run/run-record.js";
 import { checkRobustness, checkSurvival, hasAllowedExits } from "./run/survival.js";
 
@@ -438,7 +438,7 @@ function runChecker(name: string, check: () => Verdict<unknown> | null): Verdict
     return check();
   } catch (error) {
     const because = `the checker failed: ${errorMessage(error)}`;
-    const details = error instanceof Error ? { stack: error.stack ?? null } : null;
+    const details = { stack: (error instanceof Error && error.stack) || null };
     return { status: "unknown", checker: name, because, witness: [], details };
   }
 }

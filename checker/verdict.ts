@@ -27,7 +27,20 @@ export interface Verdict<Details = Json> {
   readonly role?: "evidence" | "limit";
   /** Of an invalid verdict: the number of trials, from the first one on, after which the property still held. Absent: not known. */
   readonly heldForTrials?: number;
+  /** The acknowledged writes that this checker found missing. Absent: it does not measure that, or could not. */
+  readonly lostWrites?: LostWrites;
 }
+
+export interface LostWrites {
+  /** Acknowledged writes that are proven to be missing at the end. */
+  readonly count: number;
+  /** Further ones that later reads did not show, and that were then overwritten: lost, or hidden by stale reads. */
+  readonly possibly: number;
+}
+
+/** Whether the checker has thrown, which is a bug in it. */
+export const hasThrown = ({ details }: Verdict<unknown>): boolean =>
+  typeof details === "object" && details !== null && "stack" in details;
 
 export const worstValidity = (verdicts: Iterable<{ readonly status: Validity }>): Validity => {
   let answer: Validity = "valid";
@@ -40,6 +53,6 @@ export const worstValidity = (verdicts: Iterable<{ readonly status: Validity }>)
  * those from a file need validation.
  */
 export function findDetails(verdicts: readonly Verdict<unknown>[], name: string): object | null {
-  const details = verdicts.find(({ checker }) => checker === name)?.details;
-  return typeof details !== "object" || details === null || "stack" in details ? null : details;
+  const verdict = verdicts.find(({ checker }) => checker === name);
+  return verdict === undefined || hasThrown(verdict) || typeof verdict.details !== "object" ? null : verdict.details;
 }

@@ -96,7 +96,8 @@ export function checkConvergence(history: History, options: ConvergenceOptions =
     disappearedCount: (last.details.disappearedCount ?? 0) + comparisons.reduce((sum, { older }) => sum + older, 0),
     ...(waits.length > 0 && { comparisons }),
   };
-  return { ...shown, details };
+  const lostWrites = { count: lostCount, possibly: details.disappearedCount };
+  return { ...shown, details, ...(isMeasured && { lostWrites }) };
 }
 
 /** Judges the dumps at the end of a history. Values that nobody wrote are looked for in all dumps after the event `from`. */

@@ -42,7 +42,11 @@ export const formatCounts = ({ counts }: FindingDetails): string =>
     .join(", ");
 
 /** The verdict for at least one finding. It explains the one whose proof is complete first, and counts all. */
-export function reportFindings(checker: string, findings: readonly Finding[], details: object): Verdict<unknown> {
+export function reportFindings<Details>(
+  checker: string,
+  findings: readonly Finding[],
+  details: Details,
+): Verdict<Details & FindingDetails> {
   const sorted = findings
     .map((finding) => ({ ...finding, at: finding.proof.reduce((at, op) => Math.max(at, completionOf(op)), 0) }))
     .sort((a, b) => a.at - b.at);

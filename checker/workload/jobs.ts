@@ -8,7 +8,7 @@ import { withOperations } from "../history/operation-columns.js";
 import type { Verdict } from "../verdict.js";
 import { reportFindings, unknownVerdict, unsupportedHistory } from "./evidence.js";
 import { findSecondHolders } from "./lock.js";
-import { checkTotalQueue } from "./total-queue.js";
+import { checkTotalQueue, type TotalQueueDetails } from "./total-queue.js";
 
 const CHECKER = "jobs";
 /** How often a worker asks an empty queue at the end. */
@@ -26,7 +26,7 @@ export const DRAIN_INTERVAL_MS = 100;
  * have happened dequeues its job, at least once. An empty queue may only hide jobs, so it counts as empty when it has been so,
  * after everything else, for a lease and `redeliveryMs`. Without that the verdict is at best `unknown`.
  */
-export function checkJobs(history: History): Verdict<unknown> {
+export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
   const { operations } = history;
   const takes = operations.filter(({ f }) => f === "take");
   const malformed = takes.find((op) =>
@@ -40,14 +40,15 @@ export function checkJobs(history: History): Verdict<unknown> {
       history,
       operations.flatMap((op) => toQueueOperation(op, empty)),
     ),
+    {},
+    "job",
   );
   const taken = takes.filter(({ type, result }) => type === "ok" && result !== null);
   const again = taken.length - new Set(taken.map(({ result }) => canonical(result))).size;
   const details = { ...queue.details, taken: taken.length, takenAgain: again };
   const findings = findSecondHolders(withOperations(history, operations.flatMap(toLockOperation)), "job");
   if (findings.length > 0) return reportFindings(CHECKER, findings, details);
-  if (queue.status === "invalid")
-    return { ...queue, checker: CHECKER, because: queue.because.replace(/\belement/g, "job"), details };
+  if (queue.status === "invalid") return { ...queue, checker: CHECKER, details };
   if (queue.status === "unknown") return unknownVerdict(CHECKER, "no job was completed", details);
   if (empty === null) return unknownVerdict(CHECKER, "the queue did not stay empty at the end", details);
   const because = `none of ${formatCount(details.acknowledged, "job")} was lost or had two workers within a lease (${again} taken again)`;

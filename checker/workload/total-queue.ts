@@ -43,11 +43,12 @@ export interface TotalQueueDetails {
  *   of unknown outcome may have removed one element each, so elements count as lost only if there are more of them.
  *
  * Sound for any linearizable bag. Without an operation that finds the queue empty nothing can be lost, only *remaining*.
- * Values may repeat.
+ * Values may repeat. `noun`: what a violation calls an element.
  */
 export const checkTotalQueue = (
   history: History,
   { delivery = "at-least-once" }: TotalQueueOptions = {},
+  noun = "element",
 ): Verdict<TotalQueueDetails> => {
   const checker = "total-queue";
   const queue = parseQueueHistory(history);
@@ -58,11 +59,9 @@ export const checkTotalQueue = (
     return unknownVerdict(checker, "no element was dequeued", details);
   const { lost, unexpected, duplicated } = found;
   const bad = [
-    ...(delivery === "at-most-once" ? [] : describeElements(lost, "acknowledged element", "lost")),
-    ...describeElements(unexpected, "element", "never enqueued"),
-    ...(delivery === "at-least-once"
-      ? []
-      : describeElements(duplicated, "element", "dequeued more often than enqueued")),
+    ...(delivery === "at-most-once" ? [] : describeElements(lost, `acknowledged ${noun}`, "lost")),
+    ...describeElements(unexpected, noun, "never enqueued"),
+    ...(delivery === "at-least-once" ? [] : describeElements(duplicated, noun, "dequeued more often than enqueued")),
   ];
   if (bad.length === 0) {
     const again = duplicated.length === 0 ? "" : `, ${duplicated.length} more than once (allowed: ${delivery})`;

@@ -15,7 +15,7 @@ import { checkEventualCounter } from "./eventual-counter.js";
 import { checkEventualSet } from "./eventual-set.js";
 import { checkGrowingRows, hasGrowingRows } from "./growing-rows.js";
 import { checkJobs } from "./jobs.js";
-import { checkKafka } from "./kafka.js";
+import { checkKafka, type KafkaDetails } from "./kafka.js";
 import { checkLock } from "./lock.js";
 import { checkLongFork } from "./long-fork.js";
 import { checkMonotonic, type MonotonicOptions } from "./monotonic.js";
@@ -36,11 +36,26 @@ const forEachKey =
     const verdicts = [...parts].map(([key, part]) => ({ key, ...check(withOperations(history, part), options) }));
     const status = worstValidity(verdicts);
     const worst = verdicts.filter((one) => one.status === status);
-    const { key, ...first } = worst[0]!;
+    const { key, lostWrites: _, ...first } = worst[0]!;
     const more = worst.length === 1 ? "" : ` (and ${formatCount(worst.length - 1, "more key")})`;
     // The figures of one key would be taken for those of all.
     return { ...first, because: `key ${key}: ${first.because}${more}`, details: null };
   };
+
+/** Adds the number of lost writes to the verdict, unless it is unknown. */
+const countingLosses =
+  <Options, Details>(
+    check: (history: History, options: Options) => Verdict<Details | null>,
+    count: (details: Details) => number,
+  ) =>
+  (history: History, options: Options): Verdict<unknown> => {
+    const verdict = check(history, options);
+    if (verdict.status === "unknown" || verdict.details === null) return verdict;
+    return { ...verdict, lostWrites: { count: count(verdict.details), possibly: 0 } };
+  };
+
+const countElements = ({ lostCount }: { readonly lostCount: number }): number => lostCount;
+const checkLogs = countingLosses<unknown, KafkaDetails>(checkKafka, ({ counts }) => counts["lost"] ?? 0);
 
 /** The checkers that decide one workload each, by its name. The second parameter has the options. */
 const CHECKERS = {
@@ -52,17 +67,17 @@ const CHECKERS = {
   "unique-ids": checkUniqueIds,
   counter: forEachKey(checkCounter),
   "pn-counter": forEachKey(checkPnCounter),
-  set: forEachKey(checkSet),
-  "set-full": forEachKey(checkSetFull),
+  set: forEachKey(countingLosses(checkSet, countElements)),
+  "set-full": forEachKey(countingLosses(checkSetFull, countElements)),
   queue: checkFifoQueue,
-  "total-queue": forEachKey(checkTotalQueue),
+  "total-queue": forEachKey(countingLosses(checkTotalQueue, countElements)),
   watch: checkWatch,
   lock: checkLock,
-  jobs: checkJobs,
-  log: (history: History): Verdict<unknown> => ({ ...checkKafka(history), checker: "log" }),
+  jobs: countingLosses(checkJobs, countElements),
+  log: (history: History): Verdict<unknown> => ({ ...checkLogs(history, {}), checker: "log" }),
   echo: checkEcho,
-  kafka: checkKafka,
-  "eventual-set": forEachKey(checkEventualSet),
+  kafka: checkLogs,
+  "eventual-set": forEachKey(countingLosses(checkEventualSet, countElements)),
   "eventual-counter": forEachKey(checkEventualCounter),
 };
 type Checkers = typeof CHECKERS;

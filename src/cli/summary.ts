@@ -6,7 +6,7 @@ import { describeLostWrites } from "../../checker/run/lost-writes.js";
 import { OPERATION_KINDS, type PerformanceDetails } from "../../checker/run/performance-details.js";
 import { describeAvailability, describeFigures } from "../../checker/run/performance-text.js";
 import { hasAllowedExits } from "../../checker/run/survival.js";
-import { findDetails } from "../../checker/verdict.js";
+import { findDetails, hasThrown } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { capitalize } from "../report/chart/format.js";
 import { escapeInvisible } from "../report/chart/html.js";
@@ -97,7 +97,7 @@ function describeOutcome({ status, verdicts, claims }: RunVerdict): { readonly t
   }
   const missing = worst.filter(isEvidence);
   if (status === "unknown" && missing.length > 0) {
-    const thrown = worst.filter(({ because }) => because.startsWith("the checker failed"));
+    const thrown = worst.filter(hasThrown);
     const reasons = [
       ...missing.map(({ because }) => capitalize(because)),
       ...thrown.map(({ checker, because }) => `${checker}: ${because}`),
