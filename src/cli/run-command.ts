@@ -10,7 +10,7 @@ import { readRecordedTest, loadRecordedTest } from "../config/recorded.js";
 import { formatLikeCommand, runTest } from "../config/run-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN } from "../core/secrets.js";
-import { type TestSpec, isRegister } from "../core/test-spec.js";
+import type { TestSpec } from "../core/test-spec.js";
 import { describeSubject, formatSubject } from "../report/describe.js";
 import { RUN_FILES } from "../run/archive.js";
 import type { MessageRetention } from "../run/judge-run.js";
@@ -130,10 +130,6 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
       ? requirePlan(withOptions(await requireDatabase(db), options))
       : await planRepetition(like, db, options);
   const { test } = planned;
-  if (flags.failFast === true && !isRegister(test.workload))
-    throw new UsageError("invalid options:", [
-      `--fail-fast has no effect with --workload ${test.workload.name} (only registers are checked during the run)`,
-    ]);
   const quiet = flags.quiet === true || flags.json === true;
   const status = new ProgressLine(process.stderr, quiet, flags.verbose);
   const shutdown = handleShutdown((name) => {

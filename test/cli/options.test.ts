@@ -43,7 +43,6 @@ test.each([
   ],
   ["run --datacenters a=2,b=1 --wan-jitter 5", "--wan-jitter 5 requires --wan-delay"],
   ["run --mode abd --set workload.cas=on", "workload.cas=on: --mode abd has no compare-and-set"],
-  ["run --workload bank --fail-fast", "--fail-fast has no effect with --workload bank"],
   ["sweep --simulate --db-bin /opt", "--db-bin /opt requires --db"],
   ["sweep --resume x --nodes 3", "--nodes has no effect with --resume"],
   ["campaign --merge x --runs 3", "--runs has no effect with --merge"],
