@@ -104,6 +104,6 @@ export class LeaderRouter {
 }
 
 function isRepeatable(request: Request): boolean {
-  if (request.op === "read" || request.op === "dump" || request.op === "health") return true;
+  if (["read", "dump", "health"].includes(request.op)) return true;
   return "session" in request && request.session !== undefined;
 }

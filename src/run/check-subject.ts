@@ -5,9 +5,9 @@ import { CONSISTENCY_NAMES, parseConsistencyName } from "../../checker/consisten
 import { levelProblems } from "../../checker/isolation/levels.js";
 import type { ClaimName } from "../../checker/judge.js";
 import { DELIVERIES } from "../../checker/workload/total-queue.js";
-import { type CheckableWorkload, WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
+import { checkerForWorkload, type CheckableWorkload, WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { readExpected } from "../core/expectation.js";
-import { type RunConfig, isRegister } from "../core/test-spec.js";
+import type { RunConfig } from "../core/test-spec.js";
 
 export const CHECKABLE_NAMES: readonly CheckableWorkload["name"][] = [
   "register",
@@ -91,7 +91,7 @@ export function parseCheckSubject(
 ): CheckSubject {
   const before = problems.length;
   const recorded = config?.workload.check ?? undefined;
-  const own = recorded === undefined ? detected : isRegister({ check: recorded }) ? null : recorded;
+  const own = recorded === undefined ? detected : checkerForWorkload(recorded.name) === null ? null : recorded;
   const name = CHECKABLE_NAMES.find((one) => one === flags.workload) ?? own?.name ?? recorded?.name ?? "register";
   if (flags.workload !== undefined && name !== flags.workload) {
     problems.push(invalidValue("--workload", flags.workload, `expected one of ${CHECKABLE_NAMES.join(", ")}`));
@@ -102,7 +102,7 @@ export function parseCheckSubject(
   if (models !== null) problems.push(...modelProblems(models, name));
   if (hasLevels && expected?.claims.includes("linearizable") === true)
     problems.push(...modelProblems(["linearizable"], name));
-  const ofRegisters = name === "register" || name === "unique-register";
+  const ofRegisters = checkerForWorkload(name) === null;
   const searched = ofRegisters || hasLevels;
   for (const [flag, meaningful] of [
     ["model", ofRegisters],

@@ -34,7 +34,8 @@ export class AbsentOrFailed extends Error {}
 const MISMATCH = [409, 412] as const;
 const REDIRECTS_MAX = 5;
 const REPLY_BYTES_MAX = 2 ** 20;
-const DUMP_BYTES_MAX = 64 * 2 ** 20;
+/** The requests whose replies may be longer. */
+const LONG_REPLY_BYTES_MAX: { readonly [f in Operation]?: number } = { dump: 64 * 2 ** 20 };
 const ERROR_LENGTH = 120;
 
 interface Context extends ClientFiles {
@@ -156,7 +157,7 @@ class Connections {
   /** Follows redirects within the cluster. */
   async send(f: Operation, operands: Operands, options: OperationOptions): Promise<ParsedReply> {
     const spec = this.#templates.requests[f]!;
-    const bytesMax = f === "dump" ? DUMP_BYTES_MAX : REPLY_BYTES_MAX;
+    const bytesMax = LONG_REPLY_BYTES_MAX[f] ?? REPLY_BYTES_MAX;
     let [at, request] = [this.#home, this.#templates.protocol.buildRequest(f, spec, operands)];
     for (let redirects = 0; ; redirects++) {
       const { location: given, ...raw } = await this.#sendTo(at, request, bytesMax, options);

@@ -12,10 +12,16 @@ const OPS_MAX = 1024;
 export function parseRequest(json: Json): Request | NodeRequest | string {
   if (!isObject(json)) return "a request is a JSON object";
   const op = json["op"];
-  if (op === "dump" || op === "health") return { op };
-  if (op === "voters") return parseVoters(json);
-  if (op === "promote") return { op };
-  if (op === "delay") return parseDelay(json["ms"]);
+  switch (op) {
+    case "dump":
+    case "health":
+    case "promote":
+      return { op };
+    case "voters":
+      return parseVoters(json);
+    case "delay":
+      return parseDelay(json["ms"]);
+  }
   const session = parseSession(json["session"]);
   if (typeof session === "string") return session;
   if (op === "txn") return withSession(parseTxn(json["ops"]), session);

@@ -18,6 +18,8 @@ const OF_NODES: ReadonlySet<string> = new Set([
   "dump",
   "partition",
 ]);
+/** What a command accepts besides the names of nodes. */
+const MORE_WORDS: { readonly [command: string]: readonly string[] } = { dump: ["all"] };
 const OF_KEYS: ReadonlySet<string> = new Set(["get", "put", "cas", "del"]);
 
 /** Returns the completions and the part of the line that they replace, in the format of readline. */
@@ -27,7 +29,7 @@ export function completeLine(line: string, { nodes, keys }: CompletionContext): 
   if (OF_NODES.has(name)) {
     // Completes the last name of a list such as "n1,n".
     const part = rest.at(-1)?.split(/[,|]/).at(-1) ?? "";
-    return [starting(part, name === "dump" ? [...nodes, "all"] : nodes), part];
+    return [starting(part, [...nodes, ...(MORE_WORDS[name] ?? [])]), part];
   }
   const [key = ""] = rest;
   return rest.length === 1 && OF_KEYS.has(name) ? [starting(key, [...keys]), key] : [[], line];

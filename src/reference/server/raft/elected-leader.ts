@@ -86,11 +86,15 @@ export class ElectedLeaderCore implements Core {
     const answer = (reply: Reply): void => void context.effects.push({ kind: "reply", id, reply });
     const { stateMachine } = this.#raft.state;
     const isLocal = this.#config.readFrom === "any";
-    if (request.op === "dump") context.effects.push(...this.#raft.step(input));
-    else if (request.op === "health") answer({ ok: true, value: this.#health() });
-    else if (request.op === "voters")
-      answer({ ok: false, error: "unsupported", message: "voters can be changed in raft mode only" });
-    else if (isLocal && request.op === "read") answer({ ok: true, value: stateMachine.valueOf(request.key) });
+    switch (request.op) {
+      case "dump":
+        return void context.effects.push(...this.#raft.step(input));
+      case "health":
+        return answer({ ok: true, value: this.#health() });
+      case "voters":
+        return answer({ ok: false, error: "unsupported", message: "voters can be changed in raft mode only" });
+    }
+    if (isLocal && request.op === "read") answer({ ok: true, value: stateMachine.valueOf(request.key) });
     else if (this.#executor !== null) this.#executor.execute(id, request, context);
     else if (isLocal && request.op === "txn" && isReadOnlyTxn(request.ops)) answer(stateMachine.run(request.ops).reply);
     else answer(this.#raft.notLeader());

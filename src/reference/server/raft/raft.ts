@@ -119,31 +119,33 @@ export class RaftCore implements Core {
 
   #request(id: number, request: Request, context: StepContext): void {
     const answer = (reply: Reply): void => void context.effects.push({ kind: "reply", id, reply });
-    if (request.op === "dump") answer({ ok: true, value: this.#state.stateMachine.dump() });
-    else if (request.op === "health") answer({ ok: true, value: this.health() });
-    else if (this.#leaderState === null) answer(this.notLeader());
-    else {
-      switch (request.op) {
-        case "read":
-          this.#read(id, () => ({ ok: true, value: this.#state.stateMachine.valueOf(request.key) }), context);
-          break;
-        case "txn":
-          if (isReadOnlyTxn(request.ops))
-            this.#read(id, () => this.#state.stateMachine.run(request.ops).reply, context);
-          else this.#leaderState.write(id, request, context);
-          break;
-        case "voters":
-          this.#requestChange(id, request, context);
-          break;
-        case "write": {
-          const { op, key, value, session } = request;
-          this.#leaderState.write(id, { op, key, value, ...(session === undefined ? {} : { session }) }, context);
-          break;
-        }
-        case "cas":
-          this.#leaderState.write(id, request, context);
-          break;
+    // Any node answers these.
+    switch (request.op) {
+      case "dump":
+        return answer({ ok: true, value: this.#state.stateMachine.dump() });
+      case "health":
+        return answer({ ok: true, value: this.health() });
+    }
+    if (this.#leaderState === null) return answer(this.notLeader());
+    switch (request.op) {
+      case "read":
+        this.#read(id, () => ({ ok: true, value: this.#state.stateMachine.valueOf(request.key) }), context);
+        break;
+      case "txn":
+        if (isReadOnlyTxn(request.ops)) this.#read(id, () => this.#state.stateMachine.run(request.ops).reply, context);
+        else this.#leaderState.write(id, request, context);
+        break;
+      case "voters":
+        this.#requestChange(id, request, context);
+        break;
+      case "write": {
+        const { op, key, value, session } = request;
+        this.#leaderState.write(id, { op, key, value, ...(session === undefined ? {} : { session }) }, context);
+        break;
       }
+      case "cas":
+        this.#leaderState.write(id, request, context);
+        break;
     }
   }
 
