@@ -70,8 +70,6 @@ async function measureServices(run: ConnectedRun, prober: Prober): Promise<Pick<
 
 const ROUND_MS = 1000;
 const WRITES_PER_CLIENT = 3;
-/** A database that has just started may need some requests to reach its speed. */
-const ROUNDS_MAX = 3;
 
 /**
  * Lets as many clients as the test has write and read without a pause. The measurement ends as soon as the database has shown that it
@@ -79,23 +77,27 @@ const ROUNDS_MAX = 3;
  * then makes the clients wait, and does not overload the database.
  */
 async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | null> {
-  const { test, clients, signal } = run;
+  const { test, clients, signal, time } = run;
   const probes = Array.from({ length: test.concurrency }, (_, i) =>
     prober.open(homeOfThread(clients.homes, i), "routed"),
   );
   const isEnough = ({ rate }: Round): boolean => LOAD_SHARE * rate >= (test.rate ?? 0) || signal.aborted;
   try {
+    const startMs = time.nowMs();
     let best = await runRound(run, probes);
-    for (let round = 1; round < ROUNDS_MAX && !isEnough(best); round++) {
+    // A database that has just started may need some rounds to reach its speed.
+    while (!isEnough(best) && time.nowMs() - startMs < ROUND_MS) {
       const next = await runRound(run, probes);
       if (next.rate > best.rate) best = next;
     }
-    const rate = Math.max(1, Math.floor(best.rate));
-    // Requests that time out hide how long the queue is, and a backlog would slow down a single client too.
-    if (isEnough(best) || best.hasFailures) return rate;
+    if (isEnough(best)) return Math.max(1, Math.floor(best.rate));
+    // Requests that have timed out may still be in a queue, where they would hold up the single client too.
+    const hasCaughtUp = async () => (await probes[0]!.write(`${PROBE_PREFIX}B0`)).type === "ok";
+    if (best.hasFailures) await waitFor(run, () => JOIN_MS, hasCaughtUp);
     // Where requests queue up, those of many clients take longer than those of one.
     const alone = await runRound(run, probes.slice(0, 1));
-    return best.latencyMs > Math.max(2, QUEUED_SHARE * probes.length) * alone.latencyMs ? rate : null;
+    const hasQueue = best.hasFailures || best.latencyMs > Math.max(2, QUEUED_SHARE * probes.length) * alone.latencyMs;
+    return hasQueue ? Math.max(1, Math.floor(best.rate), Math.floor(alone.rate)) : null;
   } finally {
     for (const probe of probes) probe.close();
   }

@@ -9,7 +9,7 @@
 import type { Json } from "../../checker/base/json.js";
 import type { ReplicaWait } from "../../checker/run/run-record.js";
 import { PROBE_PREFIX } from "./prober.js";
-import { identify, type Replicas } from "./replicas.js";
+import { CLIENTS_PER_NODE, identify, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
 import { chooseProgressPatience, chooseRecoveryPatience, SHORT_PATIENCE_MS, waitFor } from "./wait-for.js";
 import { checkDisk } from "./watches.js";
@@ -120,9 +120,12 @@ class Comparison {
   async read(): Promise<boolean> {
     const { readers, isLast } = this.#replicas;
     const probes = this.isReplicating ? [] : this.#probes.slice(-PROBES_READ).flat();
-    const changes = await Promise.all(
-      readers.map((reader, i) => reader.read(this.#keys, probes, DUMP_PROCESS + i, isLast)),
-    );
+    const changes: boolean[] = [];
+    const pending = readers.entries();
+    const work = async (): Promise<void> => {
+      for (const [i, reader] of pending) changes.push(await reader.read(this.#keys, probes, DUMP_PROCESS + i, isLast));
+    };
+    await Promise.all(readers.slice(0, Math.max(1, this.#run.readsAtOnce / CLIENTS_PER_NODE)).map(work));
     this.#isRead = readers.every(({ state }) => state !== null);
     const held = new Set(readers.flatMap(({ state }) => [...(state?.keys() ?? [])]));
     this.differing = this.#isRead ? [...held].filter((key) => this.#differs(key)) : [...this.#keys, ...held, ""];

@@ -20,6 +20,8 @@ export interface InterpretOptions {
   readonly time?: Time;
   /** The time of the history that is 0 for the generator, ns. Default: now. */
   readonly startNs?: number;
+  /** How many operations may be open at a time. Default: one on each thread. */
+  readonly openMax?: number;
 }
 
 /** The client threads of a run, and the current process of each. They are kept between the phases of a run. */
@@ -120,7 +122,8 @@ class Interpreter {
   #invokeNext(): void {
     this.#cancel?.();
     this.#cancel = null;
-    while (!this.#exhausted && this.#openCount < this.#busy.length) {
+    const openMax = Math.min(this.#busy.length, this.#options.openMax ?? Infinity);
+    while (!this.#exhausted && this.#openCount < openMax) {
       const context = this.#context();
       const step = this.#generator.next(context);
       if (step.kind === "done") this.#exhausted = true;

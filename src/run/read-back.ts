@@ -3,7 +3,7 @@
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { FailedService } from "../../checker/run/services.js";
 import { createDraw, shuffle } from "../../nemesis/schedule/draw.js";
-import { isErrorOf, isRefusal } from "../core/outcome.js";
+import { isRefusal } from "../core/outcome.js";
 import type { Generator } from "../workload/generator.js";
 import type { Workload } from "../workload/workload.js";
 import { compareReplicas } from "./compare-replicas.js";
@@ -87,9 +87,7 @@ async function runReads(run: Run, reads: Generator, onSuccess?: (event: OpEvent)
     const lost = new Map<string, FailedService>();
     for (const { node = "", error = "", ...op } of failing.values()) {
       const mustSucceed = prober?.isKeyRead(op) === true && tracker.ledger.isPresent(op.key!) && !isRefusal(error);
-      // All threads read at full speed, which a database with a queue may be unable to keep up with.
-      const isOverload = run.rate !== run.test.rate && isErrorOf(["timeout"], error);
-      if (mustSucceed && !isOverload && tracker.beforeFaults.serves({ node, kind: "read" }))
+      if (mustSucceed && tracker.beforeFaults.serves({ node, kind: "read" }))
         lost.set(node, { node, kind: "read", error });
     }
     recordLost(run, [...lost.values()], waitedMs);
@@ -139,7 +137,7 @@ async function readUntilConverged(
 
 /** Runs the generator until it ends, or until no operation has succeeded for some time. */
 async function runWhileProgressing(run: Run, generator: Generator, onCompletion: (event: OpEvent) => void) {
-  const { threads, history, time, tracker, prober } = run;
+  const { threads, history, time, tracker, prober, readsAtOnce: openMax } = run;
   const stalled = new AbortController();
   const signal = AbortSignal.any([run.signal, stalled.signal]);
   let hasEnded = false;
@@ -148,7 +146,7 @@ async function runWhileProgressing(run: Run, generator: Generator, onCompletion:
     hasProgressed ||= event.type === "ok";
     onCompletion(event);
   };
-  const working = interpret({ threads, history, time, generator, signal }).finally(() => (hasEnded = true));
+  const working = interpret({ threads, history, time, generator, signal, openMax }).finally(() => (hasEnded = true));
   working.catch(() => undefined);
   const look = () => {
     const seen = hasEnded || (hasProgressed && "progress");

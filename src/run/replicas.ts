@@ -66,7 +66,7 @@ type State = ReadonlyMap<string, readonly Json[]>;
 export const identify = (values: readonly Json[]): string => values.map(canonical).sort().join();
 
 /** Without a dump: the clients for each node, and the attempts for each key. */
-const CLIENTS = 4;
+export const CLIENTS_PER_NODE = 4;
 const ATTEMPTS = 3;
 
 class StateReader {
@@ -136,7 +136,7 @@ class StateReader {
 
   /** Resolves with the error of the first key that cannot be read, or null. */
   async #readKeys(keys: readonly string[]): Promise<string | null> {
-    const { signal, baseline } = this.#run;
+    const { signal, baseline, readsAtOnce } = this.#run;
     const unknown = keys.filter((key) => !this.#known.has(key));
     const pending = unknown.values();
     let error: string | null = null;
@@ -151,7 +151,7 @@ class StateReader {
         if (error !== null || signal.aborted) return;
       }
     };
-    const clients = unknown.slice(0, CLIENTS).map(() => this.#open());
+    const clients = unknown.slice(0, Math.min(CLIENTS_PER_NODE, readsAtOnce)).map(() => this.#open());
     await Promise.all(clients.map((client) => work(client).finally(() => client.close())));
     return signal.aborted ? "interrupted" : error;
   }

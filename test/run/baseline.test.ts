@@ -77,7 +77,7 @@ test("a store at which requests queue up gets less load than it sustained, unles
   expect((await runStore(createQueue(), { expect: "p99 < 10s" })).record.load?.rate).toBe(200);
 });
 
-test("a store whose queue is longer than the timeout of its clients gets less load, and is not accused", async () => {
+test("a store whose queue is longer than the timeout of its clients gets less load, also in the read-backs, and passes", async () => {
   let freeMs = 0;
   const { verdict, record } = await runStore(async (op, node, send, time) => {
     freeMs = Math.max(freeMs, time.nowMs()) + 250;
@@ -85,7 +85,7 @@ test("a store whose queue is longer than the timeout of its clients gets less lo
     await sleep(Math.min(waitMs, 1000), time);
     return waitMs > 1000 ? { type: "fail", value: op.value, node, error: "timeout" } : send();
   });
-  expect(verdict).not.toMatch(/^invalid/);
+  expect(verdict).toMatch(/^valid/);
   expect(record.load?.rate).toBeLessThan(4);
 });
 
