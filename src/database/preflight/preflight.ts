@@ -259,8 +259,10 @@ class Preflight {
     if (written === null) return;
     await this.#tryDump(written);
     await this.#tryCas(written);
-    const nodes = listNodes(shown.filter(({ of }) => of.key === written.key));
-    const reader = nodes.includes(written.writer) ? written.writer : nodes[0]!;
+    const findReader = (writer: string): string => {
+      const nodes = listNodes(shown.filter(({ of }) => of.writer === writer));
+      return nodes.includes(writer) ? writer : nodes[0]!;
+    };
     const { keyPrefix, shapes = [], isFresh = false, isOneByOne = false } = this.#options;
     this.#result.data = await tryShapes(shapes, {
       templates: this.#templates,
@@ -270,9 +272,11 @@ class Preflight {
       isFresh,
       isOneByOne,
       findHarm: () => this.#findHarm(written.writer),
-      missing: [...missing, ...(await this.#tryDelete(written, reader))],
-      write: (operate) => this.#attempt(written.writer, operate),
-      read: (operate, isDone) => this.#retry(() => this.#attempt(reader, operate), isDone),
+      missing: [...missing, ...(await this.#tryDelete(written, findReader(written.writer)))],
+      accesses: [...new Set(shown.map(({ of }) => of.writer))].map((writer) => ({
+        write: (operate) => this.#attempt(writer, operate),
+        read: (operate, isDone) => this.#retry(() => this.#attempt(findReader(writer), operate), isDone),
+      })),
     });
   }
 

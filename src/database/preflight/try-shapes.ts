@@ -27,6 +27,12 @@ export interface TriedStore {
   readonly isOneByOne: boolean;
   /** What is wrong with the store now, such as that a node has exited. Null: it works as before. */
   readonly findHarm: () => Promise<string | null>;
+  /** The clients take turns among them, which saves time if each node is slow. There is at least one. */
+  readonly accesses: readonly Access[];
+}
+
+/** A node that accepts writes, and one at which they show. */
+interface Access {
   readonly write: (operate: Operate) => Promise<Attempt>;
   /** Repeats the attempt for a while, until it is done. */
   readonly read: (operate: Operate, isDone: (attempt: Attempt) => boolean) => Promise<Attempt>;
@@ -54,19 +60,23 @@ export async function tryShapes(names: readonly ShapeName[], store: TriedStore):
   const deadlineMs = store.time.nowMs() + WAIT_MS;
   let count = 0;
   // A problem counts only if it repeats with other keys.
-  const tryTwice = async (shape: Shape): Promise<Problem | null> =>
-    (await tryShape(shape, `${count++}s`, store)) && tryShape(shape, `${count++}s`, store);
+  const tryTwice = async (shape: Shape, access: Access): Promise<Problem | null> => {
+    const tryOnce = () => tryShape(shape, `${count++}s`, { ...store, ...access });
+    return (await tryOnce()) && tryOnce();
+  };
   const controls = new Map<string, Promise<Problem | null>>();
-  const judge = async (shape: Shape): Promise<Problem | null> => {
+  const judge = async (shape: Shape, access: Access): Promise<Problem | null> => {
     if (store.time.nowMs() > deadlineMs) return untested(`the store did not answer within ${WAIT_MS / 1000} s`);
     const obstacle = findObstacle(shape, store);
     if (obstacle !== null) return untested(obstacle);
     // A store that converts every text or boolean does not have this type, which is no defect.
     const type = typeof sampleOf(shape);
     const control: Shape = type === "number" ? { pads: ["a", "b"] } : { first: type === "string" ? "v" : true };
-    if (!controls.has(type)) controls.set(type, tryTwice(control));
+    if (!controls.has(type)) controls.set(type, tryTwice(control, access));
     const failed = await controls.get(type)!;
-    return failed === null ? tryTwice(shape) : untested(`the store does not keep a plain ${type}: ${failed.why}`);
+    return failed === null
+      ? tryTwice(shape, access)
+      : untested(`the store does not keep a plain ${type}: ${failed.why}`);
   };
   const problems = new Map<ShapeName, Problem | null>();
   const pending = names.values();
@@ -76,9 +86,10 @@ export async function tryShapes(names: readonly ShapeName[], store: TriedStore):
     const why = shape === null ? found : `after ${describeSample(SHAPES[shape])} was sent, ${found}`;
     if (found !== null) harm ??= { shape, why: why! };
   };
-  const work = async (): Promise<void> => {
+  const work = async (_: unknown, client: number): Promise<void> => {
+    const access = store.accesses[client % store.accesses.length]!;
     for (const name of pending) {
-      problems.set(name, harm === null ? await judge(SHAPES[name]) : untested("the store no longer worked"));
+      problems.set(name, harm === null ? await judge(SHAPES[name], access) : untested("the store no longer worked"));
       if (harm === null && (store.isOneByOne || problems.get(name) !== null))
         await lookForHarm(store.isOneByOne ? name : null);
     }
@@ -117,7 +128,7 @@ function findObstacle(shape: Shape, { templates, missing }: TriedStore): string 
 }
 
 /** Sends every request with this shape. Null: all is well. */
-async function tryShape(shape: Shape, id: string, store: TriedStore): Promise<Problem | null> {
+async function tryShape(shape: Shape, id: string, store: TriedStore & Access): Promise<Problem | null> {
   const { templates, operations } = store;
   const { pads } = shape;
   const entries: readonly (readonly [string, Json])[] =
