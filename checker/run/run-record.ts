@@ -171,7 +171,7 @@ export type ReplicaWait = {
   /** The keys that were compared. Absent: all. */
   readonly keys?: readonly string[];
   /**
-   * For workloads of transactions: the least number of acknowledged writes that no replica had, the number of keys with the value of
+   * For workloads other than registers: the least number of acknowledged writes that no replica had, the number of keys with the value of
    * an earlier write, and some of the keys. Absent: not measured.
    */
   readonly shortfall?: { readonly lost: number; readonly older: number; readonly keys: readonly string[] };

@@ -53,7 +53,7 @@ export interface KafkaDetails extends FindingDetails {
  * - nonmonotonic-send: a process got a lower offset for a later message
  * - nonmonotonic-poll: the offsets in a poll do not increase, or start before `from`
  * - skip: a poll returned a message but not an earlier one at or after `from`
- * - lost: no replay that was invoked after all sends contains an acknowledged message
+ * - lost: no replay that was invoked after all sends, and in a run during its last read-back, contains an acknowledged message
  * - committed-too-far: a reader that starts at the committed offset misses a message whose offset nobody had committed
  *
  * Offsets may have gaps, and polls may return nothing. `lost` is therefore a claim about the end of the history. All
@@ -64,7 +64,9 @@ export const checkKafka = (history: History): Verdict<KafkaDetails> => {
   const sends = history.operations.filter(({ f }) => f === "send");
   const polls = history.operations.flatMap(parsePolls);
   const logs = groupByKey(sends, polls);
-  const errors = [...logs].flatMap(([key, log]) => new LogCheck(key, log).run());
+  // What an earlier read-back of a run still found may have been lost since.
+  const readBackFrom = history.run?.findLast(({ f }) => f === "read-back" || f === "final")?.index ?? -1;
+  const errors = [...logs].flatMap(([key, log]) => new LogCheck(key, log).run(readBackFrom));
   const details = createDetails(sends, polls, logs, errors);
   const unsupported = sends.find(({ type, result }) => type === "ok" && !Number.isSafeInteger(result));
   if (unsupported !== undefined) {
@@ -145,13 +147,14 @@ class LogCheck {
     this.#acknowledged = log.sends.filter(({ type }) => type === "ok");
   }
 
-  run(): readonly Finding[] {
+  /** Only the replays after the event `readBackFrom` show what is kept. */
+  run(readBackFrom: number): readonly Finding[] {
     this.#checkObservations();
     this.#checkSendOrder();
     const offsets = [...this.#byOffset.keys()].sort((a, b) => a - b);
     for (const poll of this.#log.polls) this.#checkPoll(poll, offsets);
     this.#checkCommitted(offsets);
-    this.#checkLost();
+    this.#checkLost(readBackFrom);
     return [...this.#errors.values()];
   }
 
@@ -243,9 +246,9 @@ class LogCheck {
     }
   }
 
-  #checkLost(): void {
+  #checkLost(readBackFrom: number): void {
     const { sends, polls } = this.#log;
-    const lastSend = sends.reduce((last, op) => Math.max(last, completionOf(op)), -1);
+    const lastSend = sends.reduce((last, op) => Math.max(last, completionOf(op)), readBackFrom);
     const replays = polls.filter(({ op }) => op.f === "replay" && op.invoked > lastSend);
     const [replay] = replays;
     if (replay === undefined) return;

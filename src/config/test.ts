@@ -94,7 +94,8 @@ const ownParts = z.object({
       readBack: code.optional(),
       final: code.optional(),
       fill: code.optional(),
-      probe: z.looseObject({ write: code, read: code }).optional(),
+      writesOf: code.optional(),
+      probe: z.looseObject({ write: code, read: code, unwrap: code.optional() }).optional(),
       checkers,
     })
     .refine(

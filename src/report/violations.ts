@@ -203,7 +203,7 @@ const CANDIDATES_MAX = 30;
 function describeDefect({ symptom, effects }: Defect, context: Context): IllustratedViolation {
   const { history, verdict, config } = context;
   const { checker } = symptom;
-  const { condition, simplest } = findCondition(symptom.occurrences, context);
+  const { condition, simplest } = findCondition(symptom, context);
   const [chosen] = simplest
     .slice(0, CANDIDATES_MAX)
     .map((one) => ({ ...one, delivery: one.miss === undefined ? null : findMessage(one.miss, context) }))
@@ -291,7 +291,7 @@ function describeCount(symptom: Symptom, isOfDeletes: boolean): string {
 const TRIALS_NAMED = 3;
 
 /** The weakest condition under which it occurred, and the occurrences that show this, in order. */
-function findCondition(all: readonly Placed[], context: Context) {
+function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context: Context) {
   const { history, faults } = context;
   const occurrences = all.toSorted((a, b) => (a.trial?.from ?? 0) - (b.trial?.from ?? 0) || a.to - b.to);
   const located = occurrences.filter(({ at }) => at !== null);
@@ -311,8 +311,10 @@ function findCondition(all: readonly Placed[], context: Context) {
   const simplest = earliest!.toSorted((a, b) => Number(a.causes.length !== 1) - Number(b.causes.length !== 1));
   if (listTrials(history).length < 2) return { condition: "", simplest };
   const more = later.length > TRIALS_NAMED ? formatCount(later.length, "other trial") : formatList(later);
+  // Some checkers stop at the first violation, and so know nothing about the later trials.
+  const one = `${isComplete ? "Only" : "Seen"} in the trial ${first}.`;
   return {
-    condition: later.length === 0 ? `Only in the trial ${first}.` : `First in the trial ${first}, later in ${more}.`,
+    condition: later.length === 0 ? one : `First in the trial ${first}, later in ${more}.`,
     simplest,
   };
 }

@@ -37,7 +37,9 @@ export async function compareReplicas(
 ): Promise<boolean> {
   const { time, history, tracker, signal, workload } = run;
   const comparison = new Comparison(run, replicas, keys);
-  const isWorthWaiting = (): boolean => (replicas.isLast || replicas.isRequired) && !tracker.hasFailed;
+  // A loss is waited for in any case, because it would otherwise be counted for the next trial.
+  const isWorthWaiting = (): boolean =>
+    (replicas.isLast || replicas.isRequired || comparison.lacksWrites()) && !tracker.hasFailed;
   const choosePatience = (): number => {
     if (comparison.isReplicating && comparison.differing.length === 0)
       return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
@@ -85,7 +87,7 @@ export async function compareReplicas(
     ...(replicas.addsClaim === true && { addsClaim: true }),
     ...((!replicas.isLast || keys.length < tracker.keys.size) && { keys }),
     // The lost writes of registers are found in the history, which tells what each node had seen.
-    ...(workload.mapping !== undefined && shortfall !== null && { shortfall }),
+    ...((workload.writesOf ?? workload.mapping) !== undefined && shortfall !== null && { shortfall }),
   });
   return outcome === "agreed" || outcome === "stalled";
 }
@@ -137,6 +139,11 @@ class Comparison {
 
   isAgreed(): boolean {
     return this.differing.length === 0 && this.#listIncomplete().length === 0;
+  }
+
+  /** Whether every replica was read, and none shows some acknowledged write. */
+  lacksWrites(): boolean {
+    return this.#isRead && this.#listIncomplete().length > 0;
   }
 
   /** Writes a new key through each home, unless such keys have arrived already. */

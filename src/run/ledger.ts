@@ -198,8 +198,10 @@ export class Ledger {
     return this.#accounts.get(key)?.isPresent() ?? false;
   }
 
-  #listSteps({ f, key, value }: OpEvent): readonly MicroOp[] {
-    const { mapping, operations } = this.#workload;
+  #listSteps(invocation: OpEvent): readonly MicroOp[] {
+    const { writesOf, mapping, operations } = this.#workload;
+    const { f, key, value } = invocation;
+    if (writesOf !== undefined) return writesOf(invocation);
     if (mapping !== undefined) return mapping.steps(f, value);
     if (key === null || operations !== undefined) return [];
     if (f === "write") return [["w", key, value]];

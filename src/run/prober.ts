@@ -41,7 +41,11 @@ export class Prober {
     const process = --this.#process;
     const send = ({ f, key = null, value = null }: Op) => client.invoke({ f, key, value, process, time: 0 });
     return {
-      read: (key) => send(this.#probe.read(key)),
+      read: async (key) => {
+        const answer = await send(this.#probe.read(key));
+        if (answer.type !== "ok" || this.#probe.unwrap === undefined) return answer;
+        return { ...answer, value: this.#probe.unwrap(answer.value, key) };
+      },
       write: (key) => send(this.#probe.write(key)),
       close: () => client.close(),
     };
@@ -65,6 +69,6 @@ export class Prober {
 
   /** Whether an operation of the workload reads one key in the same way as a probe, so that it need not be read again. */
   isKeyRead({ f, key }: Pick<OpEvent, "f" | "key">): boolean {
-    return key !== null && this.#probe.mapping === undefined && this.#probe.read(key).f === f;
+    return key !== null && (this.#probe.mapping ?? this.#probe.unwrap) === undefined && this.#probe.read(key).f === f;
   }
 }

@@ -29,14 +29,15 @@ const THE_LEADER = "the leader";
 
 /** Null: their states cannot be read. */
 export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replicas | null> {
-  const { test, clients, prober, baseline, workload } = run;
+  const { test, clients, prober, baseline, workload, tracker } = run;
   const { homes, unreadable = [], dump } = clients;
   const isClaimed = test.claims.includes("converges");
   const canDump =
     dump !== undefined &&
     workload.methods === undefined &&
     (prober !== null || workload.check !== undefined || isClaimed);
-  if (!canDump && (prober === null || !baseline.services.some(({ kind }) => kind === "read"))) return null;
+  const canRead = prober !== null && tracker.keys.size > 0 && baseline.services.some(({ kind }) => kind === "read");
+  if (!canDump && !canRead) return null;
   const readable = test.nodes.filter((node) => homes.includes(node) || !unreadable.includes(node));
   const others = test.convergesIfReadable === true ? readable.filter((node) => !homes.includes(node)) : [];
   const answers = await Promise.all(others.map(async (node) => prober?.send("read", node, "direct", PROBE_PREFIX)));

@@ -65,7 +65,7 @@ export interface Run extends ConnectedRun {
 export function prepareRun(input: RunInput): ConnectedRun {
   const { test, cluster, clients, workload, plan } = input;
   const { homes } = clients;
-  const probe = findProbe(workload);
+  const probe = findProbe(workload, input.database.support.operations);
   const open = (thread: number) =>
     clients.open(
       homeOfThread(homes, thread),

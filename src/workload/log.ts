@@ -21,8 +21,19 @@ export const log = defineWorkload("log", {
   create: () => ({
     methods: ["appendToLog", "readLog"],
     generator: ({ seed }) => logOps(seed),
-    final: (keys, { concurrency, homes }) => replaceOps(finalReads(keys, concurrency, homes), () => ({ f: "replay" })),
-    keysOf: ({ f, key }) => (f === "send" && key !== null ? [key] : []),
+    readBack: (keys, { concurrency, homes }) =>
+      replaceOps(finalReads(keys, concurrency, homes), () => ({ f: "replay" })),
+    // Logs that were only polled need not be read back.
+    keysOf: () => [],
+    writesOf: ({ f, key, value }) => (f === "send" ? [["append", key!, value]] : []),
+    probe: {
+      write: (key) => ({ f: "send", key, value: 1 }),
+      read: (key) => ({ f: "replay", key, value: null }),
+      unwrap(result, key) {
+        const messages = listEntries(result, key).map(([, message = null]) => message);
+        return messages.length === 0 ? null : messages;
+      },
+    },
   }),
 });
 
@@ -41,15 +52,15 @@ const logOps = (seed: number): Generator =>
       return { f: "poll", key, value: random("from") < FROM_START_SHARE ? 0 : offset };
     },
     observe(latest, { f, type, key, value }) {
-      const offset = f === "poll" && type === "ok" ? findLastOffset(value, key!) : null;
-      if (offset === null) return latest;
+      const [offset] = (f === "poll" && type === "ok" ? listEntries(value, key!).at(-1) : undefined) ?? [];
+      if (typeof offset !== "number") return latest;
       return [[key!, offset] as const, ...latest.filter(([one]) => one !== key)].slice(0, LOGS);
     },
   });
 
-function findLastOffset(result: Json, key: string): number | null {
+/** The pairs of offset and message in the result of a poll or a replay. */
+function listEntries(result: Json, key: string): readonly (readonly Json[])[] {
   const polled = isObject(result) ? result[key] : null;
   const messages = isObject(polled) ? polled["messages"] : null;
-  const last = isArray(messages) ? messages.at(-1) : null;
-  return isArray(last) && typeof last[0] === "number" ? last[0] : null;
+  return isArray(messages) ? messages.filter(isArray) : [];
 }

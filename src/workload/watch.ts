@@ -37,7 +37,7 @@ export const watch = defineWorkload("watch", {
         pace(CATCH_UP_RATE, awaitMarker({ subscribers, marker: 0, behind: null, rewriteNs: 0 })),
       );
     },
-    keysOf: () => [],
+    writesOf: ({ f, key, value }) => (f === "write" ? [["w", key!, value]] : []),
   }),
 });
 

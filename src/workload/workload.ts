@@ -1,6 +1,7 @@
 /** What a workload is. Those of kvtest and those of users have the same type. */
 
 import type { JsonObject } from "../../checker/base/json.js";
+import type { MicroOp } from "../../checker/base/micro-op.js";
 import { toKebabCase } from "../../checker/base/text.js";
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { Checker } from "../../checker/judge.js";
@@ -33,8 +34,16 @@ export interface Workload<F extends string = string> {
   readonly readBack?: (keys: readonly string[], parameters: WorkloadParameters) => Generator;
   /** Like `readBack`, but it runs only once, after the last one, and may use up the data, as draining a queue does. Default: nothing. */
   readonly final?: (keys: readonly string[], parameters: WorkloadParameters) => Generator;
-  /** Default: `read` and `write` if it uses those. Otherwise kvtest measures no rate, finds no leader by itself, and compares replicas only if the database has a dump. */
+  /**
+   * Default: `read` and `write`, if the database has them and the workload has no `operations` or `mapping`. Without a probe kvtest
+   * measures no rate, finds no leader by itself, and compares replicas only if the database has a dump.
+   */
   readonly probe?: Probe;
+  /**
+   * What an operation writes, as steps such as `["append", key, element]`. After each trial, what the probe reads must show those that
+   * were acknowledged. Default: the steps of `mapping`.
+   */
+  readonly writesOf?: (invocation: OpEvent) => readonly MicroOp[];
   /** Endless writes that nothing overwrites, so that every lost one shows. Default: `generator`. */
   readonly fill?: (parameters: WorkloadParameters) => Generator;
   /** Must find the history valid. */
@@ -70,6 +79,8 @@ export interface Probe {
   write(key: string): Op;
   /** Must return the value of the key, or null if it has none. */
   read(key: string): Op;
+  /** Takes that value out of the result of the read. Default: the result is the value. */
+  unwrap?(result: Json, key: string): Json;
   /** Maps these two operations to transactions. Absent: the client has a method for each. */
   readonly mapping?: TxnMapping;
 }
@@ -99,9 +110,12 @@ const KEY_PROBE: Probe = {
   read: (key) => ({ f: "read", key, value: null }),
 };
 
-/** Null: the workload has methods of its own, and does not say how they can be probed. */
-export const findProbe = ({ probe, methods, operations, mapping }: Workload): Probe | null =>
-  probe ?? ((methods ?? operations ?? mapping) === undefined ? KEY_PROBE : null);
+/** `supported`: the methods of the database's client. Null: the workload does not say how it is probed, and no default fits. */
+export function findProbe({ probe, operations, mapping }: Workload, supported: readonly string[]): Probe | null {
+  // In a workload with operations of its own, `read` and `write` may mean anything.
+  const hasKeys = (operations ?? mapping) === undefined && supported.includes("read") && supported.includes("write");
+  return probe ?? (hasKeys ? KEY_PROBE : null);
+}
 
 /** The part of a built-in workload that its file writes. */
 export type WorkloadParts = Omit<Workload<never>, "name" | "options">;
