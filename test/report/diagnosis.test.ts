@@ -112,7 +112,7 @@ test("lost writes come before stale reads, and the table shows where each was", 
   const quiet = [trial("n3 paused"), hit("pause", "f2", "n3", write("n1", "w", 1), read("n2", "w", 1))];
   const { found, table } = explain(mark("leader", "n1"), trial("no fault"), lagging("x"), ...crash, ...quiet);
   expect(found.map(({ pattern, circumstances }) => [pattern, circumstances])).toEqual([
-    ["lost write", 'Only in the trial "all nodes killed".'],
+    ["lost write", 'Seen in the trial "all nodes killed".'],
     ["stale read", expect.stringMatching(/^At least|It needs no fault/)],
   ]);
   expect(table).toBe(`trial             fresh reads       writes kept
@@ -137,7 +137,7 @@ test("a proof that spans several trials blames none of them, and no fault", () =
   };
   const overlap = [trial("n1 down"), hit("kill", "f1", "n1"), acquire!(1), acquire!(2)];
   const later = [trial("n1 paused"), hit("pause", "f2", "n1")];
-  expect(tell(...overlap, release!(1), ...later)).toContain('Only in the trial "n1 down"');
+  expect(tell(...overlap, release!(1), ...later)).toContain('Seen in the trial "n1 down"');
   expect(tell(...overlap, ...later, release!(1))).not.toMatch(/trial|Pause|Kill/);
 });
 

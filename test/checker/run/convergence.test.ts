@@ -38,6 +38,7 @@ test("replicas with equal contents agree, and the time to agree counts from the 
     status: "valid",
     because: "All 2 replicas agree on 1 key, 9 ms after the last fault and write.",
     witness: [],
+    lostWrites: { count: 0, possibly: 0 },
     details: {
       agreed: true,
       timeToAgreeMs: 9,

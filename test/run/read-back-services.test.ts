@@ -1,0 +1,75 @@
+/** Workloads with client methods of their own are read back after every trial too. The services run in virtual time. */
+
+import { expect, test } from "vitest";
+import type { Json } from "../../checker/history/event.js";
+import type { Trial } from "../../src/core/trial.js";
+import type { DatabaseClient } from "../../src/database/definition.js";
+import { listTableCells } from "../../src/report/trial-table.js";
+import { type Library, runService, sleep } from "./virtual-service.js";
+
+const TRIALS = ["first", "second", "third"].map((name): Trial => ({ name, steps: [{ faults: [], forMs: 10_000 }] }));
+/** A time during the second trial. */
+const LOSS_MS = 18_000;
+
+async function run(client: (library: Library) => DatabaseClient, workload: string) {
+  const { table, verdict } = await runService(client, { workload, rate: "50" }, { trials: TRIALS });
+  const [heading = [], ...rows] = listTableCells(table!);
+  const column = (name: string) => rows.map((row) => row[heading.findIndex((text) => text.startsWith(name))]);
+  return { column, verdict };
+}
+
+/** With `losesOldLog`, the first log of the workload vanishes long after its last message. */
+function createLogs(losesOldLog: boolean) {
+  const logs = new Map<string, Json[]>();
+  return ({ time, call }: Library): DatabaseClient => ({
+    appendToLog: (name, message) =>
+      call(
+        () =>
+          logs
+            .set(name, logs.get(name) ?? [])
+            .get(name)!
+            .push(message) - 1,
+      ),
+    readLog: (name, from) =>
+      call(() => {
+        const isLost = losesOldLog && name.endsWith("log0") && time.nowMs() > LOSS_MS;
+        return (isLost ? [] : (logs.get(name) ?? [])).map((message, i) => [i, message] as const).slice(from);
+      }),
+  });
+}
+
+test("a correct log keeps its messages in every trial", async () => {
+  const { column, verdict } = await run(createLogs(false), "log");
+  expect([verdict.status, ...column("writes kept")], verdict.because).toEqual(["valid", "yes", "yes", "yes"]);
+});
+
+test("a log that an earlier read-back still found is reported as lost, in the row of the trial that lost it", async () => {
+  const { column, verdict } = await run(createLogs(true), "log");
+  expect(verdict.because).toMatch(/was acknowledged .* but is missing at the end/);
+  expect(column("writes kept").slice(0, 2)).toEqual(["yes", `${verdict.lostWrites?.count} lost`]);
+  expect(column("log").slice(0, 2)).toEqual(["yes", "no"]);
+});
+
+/** With `forgets`, the service goes on announcing its changes, but reads find nothing any more. */
+function createWatchedStore(forgets: boolean) {
+  const changes: { key: string; value: Json }[] = [];
+  return ({ time, call }: Library): DatabaseClient => ({
+    write: (key, value) => call(() => void changes.push({ key, value })),
+    read: (key) =>
+      call(() =>
+        forgets && time.nowMs() > LOSS_MS ? null : (changes.findLast((one) => one.key === key)?.value ?? null),
+      ),
+    async *watch(prefix, { after, signal }) {
+      for (let next = after === null ? changes.length : Number(after); !signal.aborted; await sleep(time, 50)) {
+        const news = changes.slice(next);
+        next += news.length;
+        yield { changes: news.filter(({ key }) => key.startsWith(prefix)), token: next };
+      }
+    },
+  });
+}
+
+test("the keys of the watch workload are read back after every trial, if the client can read", async () => {
+  expect((await run(createWatchedStore(false), "watch")).column("writes kept")).toEqual(["yes", "yes", "yes"]);
+  expect((await run(createWatchedStore(true), "watch")).column("writes kept").slice(0, 2)).toEqual(["yes", "8 lost"]);
+});

@@ -1,0 +1,112 @@
+/** Runs kvtest in virtual time against a service in memory, with one node, whose clients reach it over links that faults can hit. */
+
+import { expect } from "vitest";
+import type { LinkCounters, Network } from "../../nemesis/system.js";
+import type { Time } from "../../nemesis/time.js";
+import { loadDatabase } from "../../src/config/load.js";
+import { createPlan } from "../../src/config/plans/choose-plan.js";
+import type { GivenOptions } from "../../src/config/options.js";
+import { requirePlan, withOptions } from "../../src/config/plan.js";
+import type { StartContext } from "../../src/core/database.js";
+import { SILENT_OBSERVER } from "../../src/core/observer.js";
+import type { Trial } from "../../src/core/trial.js";
+import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
+import { type DatabaseClient } from "../../src/database/definition.js";
+import type { ReachableCluster } from "../../src/database/preflight/check-definition.js";
+import { run } from "../../src/run/run.js";
+import { freshDir } from "../cli/kvtest.js";
+import { VirtualTime } from "../nemesis/virtual-time.js";
+
+/** A library's view: its timers, and a call of the only server over the links of its client. */
+export interface Library {
+  readonly time: Time;
+  readonly call: <T>(atServer: () => T) => Promise<T>;
+}
+
+type Link = { -readonly [field in keyof LinkCounters]: LinkCounters[field] } & { isCut: boolean; latencyMs: number };
+
+interface Circumstances {
+  /** No timer fires between these times, as when the event loop of kvtest stands still. */
+  readonly stall?: readonly [fromMs: number, toMs: number];
+  /** Default: the trials that the options ask for. */
+  readonly trials?: readonly Trial[];
+}
+
+export async function runService(
+  client: (library: Library) => DatabaseClient,
+  options: GivenOptions,
+  { stall = [0, 0], trials }: Circumstances = {},
+) {
+  const virtual = new VirtualTime();
+  const time: Time = {
+    nowMs: () => virtual.nowMs(),
+    soon: (action) => virtual.soon(action),
+    after: (ms, action) => {
+      const dueMs = virtual.nowMs() + ms;
+      return virtual.after(dueMs > stall[0] && dueMs < stall[1] ? stall[1] - virtual.nowMs() : ms, action);
+    },
+  };
+  const links = new Map<string, Link>();
+  const linkOf = (from: string, to: string): Link => {
+    const counts = { passedBytes: 0, heldBytes: 0, heldConnections: 0, delayedBytes: 0 };
+    if (!links.has(from + to)) links.set(from + to, { from, to, isCut: false, latencyMs: 0, ...counts });
+    return links.get(from + to)!;
+  };
+  const travel = async (link: Link): Promise<void> => {
+    link.delayedBytes += Number(link.latencyMs > 0);
+    await sleep(time, 1 + link.latencyMs);
+    for (; link.isCut; await sleep(time, 50)) link.heldBytes++;
+  };
+  const network: Network = {
+    cutModes: ["reset"],
+    cut: async (from, to) => void (linkOf(from, to).isCut = true),
+    heal: async (from, to) => void (linkOf(from, to).isCut = false),
+    delay: async (from, to, delay) => void (linkOf(from, to).latencyMs = delay?.latencyMs ?? 0),
+    counters: async () => [...links.values()].map((link) => ({ ...link })),
+  };
+  const cluster: ReachableCluster = {
+    nodes: [{ name: "n1" }],
+    time,
+    system: { targets: [{ name: "n1" }], network },
+    endpointOf: (name, host = "clients") => ({ name, host, port: 1, connect: () => expect.unreachable() }),
+    isResponding: async () => true,
+    drive: (work) => virtual.advanceUntil(work),
+    killNow: () => undefined,
+    stop: async () => undefined,
+  };
+  const open = ({ host }: { readonly host: string }) =>
+    client({
+      time,
+      async call(atServer) {
+        await travel(linkOf(host, "n1"));
+        const result = atServer();
+        await travel(linkOf("n1", host));
+        return result;
+      },
+    });
+  const out = freshDir();
+  const loaded = await loadDatabase(
+    { name: "library", start: { command: "node" }, network: "links", client: open },
+    out,
+  );
+  if (!loaded.ok) throw new Error(loaded.problems.join("\n"));
+  const planned = requirePlan(withOptions(loaded.value, { nodes: "1", seed: "1", rate: "max", ...options }));
+  const database = planned.database as DefinedDatabase;
+  const start = (context: StartContext) => virtual.advanceUntil(connectClients(cluster, database.chosen, context));
+  return run(
+    {
+      ...planned,
+      plan: createPlan({ ...planned, ...(trials && { written: trials }) }),
+      database: { ...database, start },
+    },
+    {
+      out,
+      allowVacuous: false,
+      command: "kvtest run",
+      signal: new AbortController().signal,
+      observer: SILENT_OBSERVER,
+    },
+  );
+}
+
+export const sleep = (time: Time, ms: number) => new Promise<void>((resolve) => void time.after(ms, resolve));
