@@ -91,6 +91,7 @@ test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
     /^invalid: .*"n2 down", n1 serves no read/,
   ],
   ["has a node that never accepts writes", (node, f) => node === "n2" && f === "write", /^valid/],
+  ["never accepts a write", (_, f) => f !== "read", /^unknown: .*no write succeeded/],
   ["has a node that never serves", (node) => node === "n2", /^unknown: .*n2 served no operation.*clientNodes/],
   [
     "accepts writes on one node, which changes with every fault",
@@ -111,6 +112,14 @@ test("a store whose leader has moved is not accused if its definition sends all 
     writeNode: "n2",
   });
   expect(verdict).toMatch(/^unknown: .*no write succeeded/);
+});
+
+test("no trial follows one after which the clients were not served, even if the store is not to blame", async () => {
+  const hasMoved = (node: string, f: string, events: readonly HistoryEvent[]): boolean =>
+    node === "n2" && f === "write" && events.some((event) => event.f === "reverted");
+  let latest: readonly HistoryEvent[] = [];
+  const verdict = await runStore((node, f, events) => hasMoved(node, f, (latest = events)), { writeNode: "n2" });
+  expect([verdict, latest.filter(({ f }) => f === "trial").length]).toEqual([expect.stringMatching(/^unknown/), 1]);
 });
 
 test("a store that recovers slowly passes, unless the user allows less time", async () => {
