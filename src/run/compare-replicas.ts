@@ -127,7 +127,7 @@ class Comparison {
     const work = async (): Promise<void> => {
       for (const [i, reader] of pending) changes.push(await reader.read(this.#keys, probes, DUMP_PROCESS + i, isLast));
     };
-    await Promise.all(readers.slice(0, Math.max(1, this.#run.readsAtOnce / CLIENTS_PER_NODE)).map(work));
+    await Promise.all(readers.slice(0, Math.max(1, this.#run.requestsAtOnce / CLIENTS_PER_NODE)).map(work));
     this.#isRead = readers.every(({ state }) => state !== null);
     const held = new Set(readers.flatMap(({ state }) => [...(state?.keys() ?? [])]));
     this.differing = this.#isRead ? [...held].filter((key) => this.#differs(key)) : [...this.#keys, ...held, ""];

@@ -137,7 +137,7 @@ async function readUntilConverged(
 
 /** Runs the generator until it ends, or until no operation has succeeded for some time. */
 async function runWhileProgressing(run: Run, generator: Generator, onCompletion: (event: OpEvent) => void) {
-  const { threads, history, time, tracker, prober, readsAtOnce: openMax } = run;
+  const { threads, history, time, tracker, prober, requestsAtOnce: openMax } = run;
   const stalled = new AbortController();
   const signal = AbortSignal.any([run.signal, stalled.signal]);
   let hasEnded = false;

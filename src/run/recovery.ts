@@ -33,10 +33,8 @@ export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promis
       const error = tracker.sinceReverted.findError(service);
       return error !== null && !isRefusal(error) && tracker.beforeFaults.serves(service) ? { ...service, error } : [];
     });
-    // A node that serves nothing is not also reported for refusing writes.
-    const lost = [...failed, ...refused.filter(({ node }) => !missing.some((one) => (one.node ?? node) === node))];
     if (!(failed.some(({ node }) => node === null) && (await hasOtherWriter(run))))
-      recordLost(run, lost, time.nowMs() - startMs);
+      recordLost(run, [...failed, ...refused], time.nowMs() - startMs);
     return missing.length === 0 && !tracker.hasFailed && !signal.aborted;
   } finally {
     stopBackingOff();
@@ -46,15 +44,21 @@ export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promis
 /** Returns a function that stops it. */
 function backOff({ pacer, history, time, baseline, test }: Run): () => void {
   let cancel = (): void => undefined;
+  const firstRate = Math.min(SERVICE_RATE, LOAD_SHARE * (baseline.rate ?? Infinity));
+  // Every node must still get requests now and then.
+  const leastRate = Math.min(test.nodes.length, firstRate / 2);
   const setRate = (rate: number): void => {
     pacer.setRate(rate, history.now(), false);
-    if (rate / 2 >= test.nodes.length) cancel = time.after(BACK_OFF_MS, () => setRate(rate / 2));
+    if (rate / 2 >= leastRate) cancel = time.after(BACK_OFF_MS, () => setRate(rate / 2));
   };
-  setRate(Math.min(SERVICE_RATE, LOAD_SHARE * (baseline.rate ?? Infinity)));
+  setRate(firstRate);
   return () => cancel();
 }
 
-/** `missing`: what the clients still lack when the time is up. `refused`: the nodes that do not accept a probe as they did before. */
+/**
+ * `missing`: what the clients still lack when the time is up. `refused`: the nodes that do not accept a probe as they did before.
+ * kvtest's own requests begin only when the clients are served, so that they do not keep an overloaded database from recovering.
+ */
 async function awaitServices(run: Run, clientsEnded: AbortSignal) {
   const { cluster, tracker, serving, prober, baseline } = run;
   const wait = (look: () => boolean | Promise<boolean>, pauseMs: number) =>
@@ -66,27 +70,27 @@ async function awaitServices(run: Run, clientsEnded: AbortSignal) {
     );
   const needed = [ANY_WRITE, ...serving.map((node): Service => ({ node, kind: "operation" }))];
   const listMissing = () => (clientsEnded.aborted ? [] : needed.filter((one) => !tracker.sinceReverted.serves(one)));
-  const awaitWrite = async (node: string): Promise<readonly FailedService[]> => {
-    let error: string | undefined;
-    const accepts = async (): Promise<boolean> => {
-      const answer = await prober!.send("write", node, "routed");
-      ({ error } = answer);
-      return answer.type === "ok";
-    };
-    return (await wait(accepts, 200)).isDone ? [] : [{ node, kind: "write", error: error ?? "" }];
+  await wait(() => listMissing().length === 0, 20);
+  const missing = listMissing();
+  if (missing.length > 0) return { missing, refused: [] };
+  const isFormed = async (): Promise<boolean> => {
+    for (const { name } of cluster.nodes) if (!(await cluster.isResponding(name, 1000))) return false;
+    return (await cluster.isFormed?.()) ?? true;
   };
   const writers = serving.filter((node) => baseline.services.some((one) => one.node === node && one.kind === "write"));
-  const isFormed = async (): Promise<boolean> => {
-    const responses = await Promise.all(cluster.nodes.map(({ name }) => cluster.isResponding(name, 1000)));
-    return !responses.includes(false) && ((await cluster.isFormed?.()) ?? true);
+  // To be the only node that accepts writes is a role, which another node may have taken over.
+  const errors = new Map((writers.length > 1 ? writers : []).map((node) => [node, ""]));
+  const acceptWrites = async (): Promise<boolean> => {
+    for (const node of errors.keys()) {
+      const { type, error = "" } = await prober!.send("write", node, "routed");
+      // A write that loses a conflict with those of the clients was served too.
+      if (type === "ok" || isRefusal(error)) errors.delete(node);
+      else errors.set(node, error);
+    }
+    return errors.size === 0;
   };
-  const [refused] = await Promise.all([
-    // To be the only node that accepts writes is a role, which another node may have taken over.
-    Promise.all(writers.length > 1 ? writers.map(awaitWrite) : []),
-    wait(isFormed, 50),
-    wait(() => listMissing().length === 0, 20),
-  ]);
-  return { missing: listMissing(), refused: refused.flat() };
+  await Promise.all([wait(acceptWrites, 200), wait(isFormed, 50)]);
+  return { missing, refused: [...errors].map(([node, error]): FailedService => ({ node, kind: "write", error })) };
 }
 
 /** The definition may send all writes to a node that no longer leads. That is not the fault of the database. */

@@ -137,7 +137,7 @@ class StateReader {
 
   /** Resolves with the error of the first key that cannot be read, or null. */
   async #readKeys(keys: readonly string[]): Promise<string | null> {
-    const { signal, baseline, readsAtOnce } = this.#run;
+    const { signal, baseline, requestsAtOnce } = this.#run;
     const unknown = keys.filter((key) => !this.#known.has(key));
     const pending = unknown.values();
     let error: string | null = null;
@@ -152,7 +152,7 @@ class StateReader {
         if (error !== null || signal.aborted) return;
       }
     };
-    const clients = unknown.slice(0, Math.min(CLIENTS_PER_NODE, readsAtOnce)).map(() => this.#open());
+    const clients = unknown.slice(0, Math.min(CLIENTS_PER_NODE, requestsAtOnce)).map(() => this.#open());
     await Promise.all(clients.map((client) => work(client).finally(() => client.close())));
     return signal.aborted ? "interrupted" : error;
   }

@@ -53,8 +53,8 @@ export interface Run extends ConnectedRun {
   readonly baseline: Baseline;
   /** The operations per second of the trials. Null: as many as possible. */
   readonly rate: number | null;
-  /** How many requests a read-back may have open at a time. */
-  readonly readsAtOnce: number;
+  /** How many requests may be open at a time where kvtest itself goes at full speed: in read-backs, and in some trials. */
+  readonly requestsAtOnce: number;
   readonly parameters: WorkloadParameters;
   readonly tracker: RunTracker;
   /** The load, which continues from trial to trial, and the time of the history at which it began. */
@@ -120,8 +120,18 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
   });
   const endTrials = AbortSignal.any([connected.endTrials, enough.signal]);
   // By Little's law, so many requests wait for half of the timeout if the database serves them one after the other.
-  const readsAtOnce = Math.max(1, Math.floor(((baseline.rate ?? Infinity) * test.timeoutMs) / 2000));
-  return { ...connected, endTrials, baseline, rate, readsAtOnce, parameters, tracker, pacer, startNs: history.now() };
+  const requestsAtOnce = Math.max(1, Math.floor(((baseline.rate ?? Infinity) * test.timeoutMs) / 2000));
+  return {
+    ...connected,
+    endTrials,
+    baseline,
+    rate,
+    requestsAtOnce,
+    parameters,
+    tracker,
+    pacer,
+    startNs: history.now(),
+  };
 }
 
 /** The load takes at most this share of what the database sustained in the baseline. */

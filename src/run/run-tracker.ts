@@ -5,7 +5,7 @@ import { isDump } from "../../checker/history/operation.js";
 import { type Baseline, parseExit } from "../../checker/run/run-record.js";
 import type { Service } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
-import { isRefusal } from "../core/outcome.js";
+import { isErrorOf, isRefusal } from "../core/outcome.js";
 import type { Workload } from "../workload/workload.js";
 import { Ledger } from "./ledger.js";
 
@@ -49,6 +49,8 @@ export class RunTracker {
   readonly writes = { acknowledged: [] as Json[], unknown: 0 };
   /** The longest time for which some fault was active, ms. */
   longestFaultMs = 0;
+  /** The operations of the latest trial that timed out before its faults were reverted. The database may still be working on them. */
+  timeouts = 0;
   /** Gets the invocation of each write that succeeded. */
   onWrite: ((invocation: OpEvent) => void) | null = null;
   onCompletion: ((event: OpEvent) => void) | null = null;
@@ -91,8 +93,10 @@ export class RunTracker {
       // A node that does not start during a fault gets another try after it.
       const { state, allowed } = parseExit(value);
       this.#hasFailed ||= allowed === null && (state === "running" || this.#revertedAt < index);
-    } else if (f === "trial") this.#revertedAt = Number.POSITIVE_INFINITY;
-    else this.#hasFailed ||= f === "unrecovered";
+    } else if (f === "trial") {
+      this.#revertedAt = Number.POSITIVE_INFINITY;
+      this.timeouts = 0;
+    } else this.#hasFailed ||= f === "unrecovered";
   }
 
   #invoke(invocation: OpEvent): void {
@@ -123,6 +127,7 @@ export class RunTracker {
       if (writes) this.onWrite?.(invocation);
     }
     if (type === "info") this.writes.unknown++;
+    if (isErrorOf(["timeout"], error) && invocation.index < this.#revertedAt) this.timeouts++;
     this.onCompletion?.(event);
   }
 }

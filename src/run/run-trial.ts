@@ -33,13 +33,13 @@ export async function runTrial(run: Run, planned: Trial): Promise<TrialOutcome> 
   const warmWrites = tracker.succeeded.writes + (trial.warmUpWrites ?? Number(run.rate !== 0));
   const fill = trial.load === "fill" ? workload.fill?.(run.parameters) : undefined;
   if (fill !== undefined) {
-    const filling = startClients(run, fill);
+    const filling = startClients(run, fill, run.requestsAtOnce);
     await awaitWrites(run, warmWrites, filling.ended);
     await filling.stop();
   }
   const isPaced = (trial.load === undefined || fill !== undefined) && run.rate !== 0;
   pacer.setRate(isPaced ? run.rate : null, history.now(), true);
-  const clients = startClients(run, pacer);
+  const clients = startClients(run, pacer, trial.load === "max" ? run.requestsAtOnce : undefined);
   const endEarly = AbortSignal.any([signal, run.endTrials, clients.ended]);
   const steps: StepResult[] = [];
   try {
@@ -89,11 +89,13 @@ async function awaitWrites(run: Run, count: number, clientsEnded: AbortSignal): 
 }
 
 /** `ended` is aborted when the generator has no more operations. `stop` waits for the open ones, and throws what went wrong. */
-function startClients({ threads, history, time, startNs, signal }: Run, generator: Generator) {
+function startClients({ threads, history, time, startNs, signal }: Run, generator: Generator, openMax?: number) {
   const stopped = new AbortController();
   const ended = new AbortController();
-  const options = { generator, threads, history, time, startNs, signal: AbortSignal.any([signal, stopped.signal]) };
-  const working = interpret(options).finally(() => ended.abort());
+  const options = { generator, threads, history, time, startNs, openMax };
+  const working = interpret({ ...options, signal: AbortSignal.any([signal, stopped.signal]) }).finally(() =>
+    ended.abort(),
+  );
   working.catch(() => undefined);
   return {
     ended: ended.signal,

@@ -50,8 +50,12 @@ export function chooseProgressPatience({ test: { timeoutMs, limits = [] }, datab
 
 /** How long the database may take to serve again after its faults. */
 export function chooseRecoveryPatience(run: Run): number {
-  const { test, database, tracker } = run;
+  const { test, database, tracker, baseline } = run;
   if (tracker.hasFailed) return SHORT_PATIENCE_MS;
   const usualMs = Math.max(RECOVERY_PATIENCE_MS, 10 * (database.campaign.failoverMs ?? FAILOVER_MS));
-  return test.recoveryTimeoutMs ?? Math.max(usualMs + 2 * tracker.longestFaultMs, chooseProgressPatience(run));
+  // The requests that timed out may wait in a queue. New ones take less than half of the rate meanwhile.
+  const backlogMs = (2 * 1000 * tracker.timeouts) / (baseline.rate ?? Infinity);
+  return (
+    test.recoveryTimeoutMs ?? Math.max(usualMs + 2 * tracker.longestFaultMs + backlogMs, chooseProgressPatience(run))
+  );
 }

@@ -77,17 +77,22 @@ test("a store at which requests queue up gets less load than it sustained, unles
   expect((await runStore(createQueue(), { expect: "p99 < 10s" })).record.load?.rate).toBe(200);
 });
 
-test("a store whose queue is longer than the timeout of its clients gets less load, also in the read-backs, and passes", async () => {
-  let freeMs = 0;
-  const { verdict, record } = await runStore(async (op, node, send, time) => {
-    freeMs = Math.max(freeMs, time.nowMs()) + 250;
-    const waitMs = freeMs - time.nowMs();
-    await sleep(Math.min(waitMs, 1000), time);
-    return waitMs > 1000 ? { type: "fail", value: op.value, node, error: "timeout" } : send();
-  });
-  expect(verdict).toMatch(/^valid/);
-  expect(record.load?.rate).toBeLessThan(4);
-});
+test.each(["n2 down, n3 isolated", "no fault", "misses many writes", "long partition of n1"])(
+  "a store whose queue is longer than the timeout of its clients gets less load, and passes the trials %s",
+  async (trials) => {
+    let freeMs = 0;
+    // It also works off the requests whose clients have given up.
+    const serve: Serve = async (op, node, send, time) => {
+      freeMs = Math.max(freeMs, time.nowMs()) + 250;
+      const waitMs = freeMs - time.nowMs();
+      await sleep(Math.min(waitMs, 1000), time);
+      return waitMs > 1000 ? { type: "fail", value: op.value, node, error: "timeout" } : send();
+    };
+    const { verdict, record } = await runStore(serve, { trials, concurrency: 10 });
+    expect(verdict).toMatch(/^valid/);
+    expect(record.load?.rate).toBeLessThan(4);
+  },
+);
 
 test("a store that is only far away keeps its load", async () => {
   const { record } = await runStore((_op, _node, send, time) => sleep(200, time).then(send));
