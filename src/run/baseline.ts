@@ -3,7 +3,7 @@
 import type { Baseline } from "../../checker/run/run-record.js";
 import type { FailedService, Service } from "../../checker/run/services.js";
 import { homeOfThread } from "../core/datacenters.js";
-import { isErrorOf } from "../core/outcome.js";
+import { isErrorOf, isRefusal } from "../core/outcome.js";
 import { findLeader } from "./find-leader.js";
 import { PROBE_PREFIX, type ProbeClient, type Prober } from "./prober.js";
 import { type ConnectedRun, LOAD_SHARE } from "./run-context.js";
@@ -40,7 +40,7 @@ async function measureServices(run: ConnectedRun, prober: Prober): Promise<Pick<
   const tryEach = async (kind: "read" | "write"): Promise<void> => {
     const open = clients.homes.filter((home) => !servedHomes[kind].has(home));
     const key = kind === "read" ? writtenKey : undefined;
-    const answers = await Promise.all(open.map((home) => prober.send(kind, home, "routed", key)));
+    const answers = await prober.sendToEach(kind, open, "routed", key);
     // A request may have been routed to another node than its home, and then says nothing about the home.
     for (const [i, { type, node, error = "" }] of answers.entries()) {
       if (type !== "ok") {
@@ -106,7 +106,7 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
 /** If a database serves one request at a time, n clients make each take n times as long. This share of that shows a queue. */
 const QUEUED_SHARE = 1 / 3;
 
-/** The successful requests per second, and the mean time of all requests. */
+/** The requests per second that were answered, and the mean time of all requests. */
 interface Round {
   readonly rate: number;
   readonly latencyMs: number;
@@ -121,9 +121,9 @@ async function runRound({ time }: ConnectedRun, probes: readonly ProbeClient[]):
   const work = async (probe: ProbeClient, thread: number): Promise<void> => {
     for (let n = 0; n < WRITES_PER_CLIENT && time.nowMs() - startMs < ROUND_MS; n++)
       for (const kind of ["write", "read"] as const) {
-        const { type } = await probe[kind](`${PROBE_PREFIX}B${thread}`);
+        const { type, error = "" } = await probe[kind](`${PROBE_PREFIX}B${thread}`);
         sent++;
-        if (type === "ok") served++;
+        if (type === "ok" || isRefusal(error)) served++;
       }
     busyMs += time.nowMs() - startMs;
   };

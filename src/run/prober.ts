@@ -3,6 +3,7 @@
 import type { OpEvent } from "../../checker/history/event.js";
 import type { Client, Completion } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
+import { isErrorOf } from "../core/outcome.js";
 import type { Op } from "../workload/generate-ops.js";
 import type { TxnMapping } from "../workload/txn.js";
 import type { Probe } from "../workload/workload.js";
@@ -57,9 +58,22 @@ export class Prober {
     return client[kind](key).finally(() => client.close());
   }
 
+  /** Sends one request to each node. Requests at the same time can make each other fail, so those that do are repeated alone. */
+  async sendToEach(
+    kind: "read" | "write",
+    nodes: readonly string[],
+    route: Route,
+    key?: string,
+  ): Promise<readonly Completion[]> {
+    const answers = await Promise.all(nodes.map((node) => this.send(kind, node, route, key)));
+    for (const [i, { type, error = "" }] of answers.entries())
+      if (type !== "ok" && !isErrorOf(["timeout"], error)) answers[i] = await this.send(kind, nodes[i]!, route, key);
+    return answers;
+  }
+
   /** Those of the nodes that accept a write. */
   async listWriters(nodes: readonly string[], route: Route): Promise<readonly string[]> {
-    const answers = await Promise.all(nodes.map((node) => this.send("write", node, route)));
+    const answers = await this.sendToEach("write", nodes, route);
     return nodes.filter((_, i) => answers[i]!.type === "ok");
   }
 

@@ -113,6 +113,18 @@ test("a node that answers with an error for absent keys is not asked for them, a
   expect(verdict).toMatch(/^valid: .*Reads at all 3 nodes agree.*Not tested: the read-back of absent keys \(n3 fails/);
 });
 
+test("a node is not taken for the leader because its write has won a conflict with those of the others", async () => {
+  let isWriting = false;
+  const { record } = await runStore(async (op, node, send) => {
+    if (op.f === "read") return send();
+    if (isWriting) return { ...refuse(op, node), error: "conflict: another write is under way" };
+    isWriting = true;
+    return send().finally(() => (isWriting = false));
+  });
+  expect(record.baseline).toMatchObject({ leader: null, failed: [] });
+  expect(record.baseline?.services).toHaveLength(6);
+});
+
 test("without a dump, each key is read once at each node after a trial", async () => {
   let reads = 0;
   const { history } = await runStore((op, _node, send) => {
