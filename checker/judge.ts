@@ -20,7 +20,13 @@ import { checkStaleness } from "./staleness/staleness.js";
 import { checkVacuity } from "./run/vacuity.js";
 import { checkIntact } from "./shapes.js";
 import { type LostWrites, SEVERITY, type Validity, type Verdict, worstValidity } from "./verdict.js";
-import { checkWorkload, checkerForWorkload, type CheckableWorkload, WORKLOAD_CHECKERS } from "./workload/workload.js";
+import {
+  checkWorkload,
+  checkerForWorkload,
+  type CheckableWorkload,
+  CHECKERS_OF_FINAL_STATE,
+  WORKLOAD_CHECKERS,
+} from "./workload/workload.js";
 import { errorMessage } from "./base/text.js";
 import { checkCompletion, checkRecovery } from "./run/completion.js";
 import { countLostWrites, describeLostWrites } from "./run/lost-writes.js";
@@ -328,8 +334,7 @@ export function findEarlyViolation(
   isSettled: boolean,
 ): Verdict<unknown> | null {
   const hasFinalReads = isSettled && readRunRecord(history)?.readsBack === true;
-  const needsFinalReads = (claim: string): boolean =>
-    claim !== "isolation" && WORKLOAD_CHECKERS.some((name) => name === claim);
+  const needsFinalReads = (claim: string): boolean => CHECKERS_OF_FINAL_STATE.some((name) => name === claim);
   const claims = options.claims.filter((claim) => claim !== "available" && (hasFinalReads || !needsFinalReads(claim)));
   const judged = judgeHistory(history, narrowOptions(options, claims));
   const isFinding = ({ checker, status }: Verdict<unknown>): boolean =>

@@ -88,6 +88,19 @@ export const WORKLOAD_CHECKERS: readonly WorkloadChecker[] = [
   ...(Object.keys(CHECKERS) as (keyof Checkers)[]), // the keys of this table
 ];
 
+/** These take the end of a history for the final state of the database. What they find in an unfinished run may not hold at its end. */
+export const CHECKERS_OF_FINAL_STATE: readonly WorkloadChecker[] = [
+  "set",
+  "set-full",
+  "eventual-set",
+  "eventual-counter",
+  "queue",
+  "total-queue",
+  "jobs",
+  "log",
+  "kafka",
+];
+
 type OptionsOf<Check> = Check extends (history: History, options: infer Options) => unknown ? Options : never;
 
 /** A workload with the settings that its checker needs. */

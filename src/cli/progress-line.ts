@@ -14,6 +14,7 @@ const PHASES = {
   start: "starting the cluster",
   run: "running",
   recover: "waiting for the nodes to recover",
+  read: "reading back",
   final: "final reads",
   check: "checking the history",
   done: "done",
@@ -46,7 +47,7 @@ export class ProgressLine implements Omit<RunObserver, "cluster"> {
     this.#counts = counts;
   }
 
-  phase(name: "start" | "run" | "recover" | "final" | "check" | "done", detail: string): void {
+  phase(name: "start" | "run" | "recover" | "read" | "final" | "check" | "done", detail: string): void {
     this.#phase = name;
     if (name !== "done") this.#log(`${PHASES[name]}${detail === "" ? "" : ` (${detail})`}`);
     if (this.#out.isTTY) this.#draw();

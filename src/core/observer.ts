@@ -5,7 +5,7 @@ import type { TestCluster } from "./test-cluster.js";
 
 /** Called while a run is in progress, to show it to the user. */
 export interface RunObserver {
-  phase(name: "start" | "run" | "recover" | "final" | "check" | "done", detail: string): void;
+  phase(name: "start" | "run" | "recover" | "read" | "final" | "check" | "done", detail: string): void;
   fault(event: ScheduleEvent): void;
   /** The first violation of each kind that is proven during the run, in one sentence. Only of what the test requires. */
   violation(text: string): void;

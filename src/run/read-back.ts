@@ -23,6 +23,7 @@ export async function readBack(run: Run): Promise<boolean> {
   const sample = shuffle(older, createDraw(test.seed, tracker.keys.size, "read-back"), "keys").slice(0, OLD_KEYS);
   const keys = dropUnreadable(run, [...tracker.recentKeys, ...sample]);
   history.record("read-back", null);
+  run.observer.phase("read", "");
   const { isRead, isSettled } = await readKeys(run, await chooseReplicas(run, false), keys);
   tracker.recentKeys.clear();
   run.onReadBack?.(isRead && isSettled);

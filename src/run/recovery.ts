@@ -3,7 +3,7 @@
 import type { FailedService, Service } from "../../checker/run/services.js";
 import { isRefusal } from "../core/outcome.js";
 import { LOAD_SHARE, type Run } from "./run-context.js";
-import { chooseRecoveryPatience, waitFor } from "./wait-for.js";
+import { chooseRecoveryPatience, findRecoveryLimit, waitFor } from "./wait-for.js";
 import { checkDisk } from "./watches.js";
 
 /** Operations per second at the beginning of the wait. It is high, because a healthy database then shows its health at once. */
@@ -25,7 +25,7 @@ export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promis
     history.record("reverted", null);
     observer.phase("recover", "");
     // The cluster reports each node that does not start again as an exit.
-    const down = (await cluster.restartNodes?.(signal, chooseRecoveryPatience(run))) ?? [];
+    const down = (await cluster.restartNodes?.(signal, findRecoveryLimit(run))) ?? [];
     if (down.length > 0) return false;
     const startMs = time.nowMs();
     const { missing, refused } = await awaitServices(run, clientsEnded);

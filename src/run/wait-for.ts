@@ -49,9 +49,12 @@ export function chooseProgressPatience({ test: { timeoutMs, limits = [] }, datab
 }
 
 /** How long the database may take to serve again after its faults. */
-export function chooseRecoveryPatience(run: Run): number {
+export const chooseRecoveryPatience = (run: Run): number =>
+  run.tracker.hasFailed ? SHORT_PATIENCE_MS : findRecoveryLimit(run);
+
+/** The same, whatever has happened in the run. A wait that can end in an accusation is never shorter. */
+export function findRecoveryLimit(run: Run): number {
   const { test, database, tracker, baseline } = run;
-  if (tracker.hasFailed) return SHORT_PATIENCE_MS;
   const usualMs = Math.max(RECOVERY_PATIENCE_MS, 10 * (database.campaign.failoverMs ?? FAILOVER_MS));
   // The requests that timed out may wait in a queue. New ones take less than half of the rate meanwhile.
   const backlogMs = (2 * 1000 * tracker.timeouts) / (baseline.rate ?? Infinity);

@@ -1,5 +1,7 @@
 /** Whole runs in virtual time of lock libraries and job queues, with and without a bug, while faults hit single clients. */
 
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Time } from "../../nemesis/time.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/definition.js";
@@ -93,6 +95,18 @@ test.each<[LibraryBug | ServerBug, RegExp]>([
   const summary = await runLibrary(createLockLibrary(bug), { ...LOCK, trials, seed });
   expect(summary).toMatch(/^invalid: A lock did not protect its holder/);
   expect(summary).toMatch(expected);
+});
+
+test("--fail-fast ends a run of locks within seconds of two holders", async () => {
+  let tokens = 0;
+  const careless = ({ call }: Library): DatabaseClient => ({
+    acquireLock: () => call(() => ++tokens),
+    renewLock: () => call(() => true),
+    releaseLock: () => call(() => true),
+  });
+  const { verdict, dir } = await runService(careless, { workload: "lock", timeLimit: "120" }, { failFast: true });
+  const last = JSON.parse(readFileSync(join(dir, "history.jsonl"), "utf8").trimEnd().split("\n").at(-1)!);
+  expect([verdict.status, last.time < 10e9]).toEqual(["invalid", true]);
 });
 
 test("a library is not accused of a lock that ran out while kvtest stalled", async () => {

@@ -62,3 +62,11 @@ test("--fail-fast does not take a queue that was not drained yet for one that lo
   const { verdict, column } = await run({ mode: "raft", workload: "total-queue" }, true);
   expect([verdict.status, column("trial")]).toEqual(["valid", TRIALS.map(({ name }) => name)]);
 });
+
+test.each(["bank", "counter", "pn-counter", "monotonic", "long-fork", "causal-reverse", "unique-ids"])(
+  "--fail-fast finds nothing in an unfinished run of %s on a correct store",
+  async (workload) => {
+    const { verdict } = await run({ mode: "raft", workload, rate: 30 }, true);
+    expect(verdict.status, verdict.because).toBe("valid");
+  },
+);

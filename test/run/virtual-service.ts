@@ -30,12 +30,13 @@ interface Circumstances {
   readonly stall?: readonly [fromMs: number, toMs: number];
   /** Default: the trials that the options ask for. */
   readonly trials?: readonly Trial[];
+  readonly failFast?: boolean;
 }
 
 export async function runService(
   client: (library: Library) => DatabaseClient,
   options: GivenOptions,
-  { stall = [0, 0], trials }: Circumstances = {},
+  { stall = [0, 0], trials, failFast }: Circumstances = {},
 ) {
   const virtual = new VirtualTime();
   const time: Time = {
@@ -101,6 +102,7 @@ export async function runService(
     },
     {
       out,
+      failFast,
       allowVacuous: false,
       command: "kvtest run",
       signal: new AbortController().signal,
