@@ -89,7 +89,7 @@ function explainSilentNodes({ serving, baseline }: RunRecord): ReturnType<typeof
   if (baseline === null || silent.length === 0) return null;
   const { error = "" } = baseline.failed.findLast(({ node }) => node === silent[0]) ?? {};
   const others = serving.filter((node) => !silent.includes(node));
-  const advice = `if they need not, add "clientNodes: leader" or "clientNodes: [${others.join(", ")}]" to the definition`;
+  const advice = `if that is intended, add "clientNodes: leader" or "clientNodes: [${others.join(", ")}]" to the definition`;
   return {
     atEnd: [],
     before: [
@@ -133,7 +133,7 @@ function listMissing(history: History, record: RunRecord): Record<"atEnd" | "bef
   const after = history.faults.length === 0 ? "at the end" : "after the last fault";
   const hint =
     silent.length < record.serving.length && !silent.some((name) => servedEver.has(name))
-      ? ' (if they need not, name the others or "leader" in clientNodes of the definition)'
+      ? ' (if that is intended, name the others or "leader" in clientNodes of the definition)'
       : "";
   const reasons = [
     ...(silent.length === 0 ? [] : [`${silent.join(", ")} served no operation ${after}${errorOn(silent)}${hint}`]),
@@ -146,7 +146,7 @@ function listMissing(history: History, record: RunRecord): Record<"atEnd" | "bef
     );
     if (!silent.includes(name) && writes.length > 0 && !writes.some((op) => op.type === "ok"))
       before.push(
-        `${name} accepted no write${quoteError(writes)} (if it need not, change writeNodes of the definition)`,
+        `${name} accepted no write${quoteError(writes)} (if that is intended, change writeNodes of the definition)`,
       );
   }
   if (hasWrite && !hasEarlierWrite) before.push("no write succeeded before the final phase");

@@ -2,10 +2,11 @@
  * Writes the history of a run: numbers each event, checks its order, and appends it to the file.
  *
  * Events are written in order and at most 20 ms late. If kvtest is killed, the file contains a prefix of the history, which
- * is itself a valid history: a value that was read in it was also invoked in it. The same holds when the disk is full.
+ * is itself a valid history: a value that was read in it was also invoked in it. While the disk is full, the events wait in memory.
  */
 
 import { closeSync, ftruncateSync, openSync, writeSync } from "node:fs";
+import { errorMessage } from "../../checker/base/text.js";
 import type { HistoryEvent, Json, OpEvent } from "../../checker/history/event.js";
 import { isDump } from "../../checker/history/operation.js";
 import { lineOf } from "../../checker/history/write.js";
@@ -13,10 +14,12 @@ import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import type { Invocation } from "../workload/generator.js";
 import type { Completion } from "../core/client.js";
 import { hideInJson, hideValues } from "../core/secrets.js";
+import { UsageError } from "../core/usage-error.js";
 import type { RunEventValues } from "../../checker/run/run-record.js";
 
 const FLUSH_BYTES = 64 * 1024;
 const FLUSH_MS = 20;
+const RETRY_MS = 1000;
 
 export interface EventCounts {
   ok: number;
@@ -30,7 +33,7 @@ export interface HistoryWriterOptions {
   readonly listener?: ((event: HistoryEvent) => void) | null;
   readonly time?: Time;
   /** Called once if the file cannot be written, so that the run can end early. */
-  readonly onFailure?: (() => void) | null;
+  readonly onFailure?: ((error: unknown) => void) | null;
 }
 
 export class HistoryWriter {
@@ -39,7 +42,8 @@ export class HistoryWriter {
   readonly #time: Time;
   #startMs: number;
   readonly #listeners: ((event: HistoryEvent) => void)[];
-  readonly #onFailure: (() => void) | null;
+  readonly #onFailure: ((error: unknown) => void) | null;
+  readonly #file: string | null;
   readonly counts: EventCounts = { ok: 0, fail: 0, info: 0, invoke: 0 };
   /** The highest process that has invoked an operation. */
   lastProcess = -1;
@@ -60,6 +64,7 @@ export class HistoryWriter {
   constructor(file: string | null, { listener = null, time = REAL_TIME, onFailure = null }: HistoryWriterOptions = {}) {
     this.#listeners = listener === null ? [] : [listener];
     this.#onFailure = onFailure;
+    this.#file = file;
     this.#fd = file === null ? null : openSync(file, "ax");
     this.#time = time;
     this.#startMs = time.nowMs();
@@ -135,39 +140,42 @@ export class HistoryWriter {
     this.#append({ index, time: this.#nextTime(), process: "nemesis", type: "info", f, phase: "run", value });
   }
 
-  /** Writes all recorded events to the file. After an error nothing more is written, and `close` throws it. */
+  /** Writes all recorded events to the file. If that fails, they stay for the next attempt. */
   flush(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
     if (this.#fd === null || this.#buffer.length === 0) return;
     const bytes = Buffer.from(this.#buffer.join(""), "utf8");
-    this.#buffer = [];
     this.#bufferLength = 0;
-    if (this.#failure !== null) return;
     try {
       for (let at = 0; at < bytes.length; ) at += writeSync(this.#fd, bytes, at);
       this.#written += bytes.length;
+      this.#buffer = [];
     } catch (error) {
-      this.#failure = { error };
       ftruncateSync(this.#fd, this.#written);
-      this.#onFailure?.();
+      // The current event has not reached all listeners yet.
+      if (this.#failure === null) queueMicrotask(() => this.#closed || this.#onFailure?.(error));
+      this.#failure = { error };
     }
   }
 
-  /** @throws if an event could not be written */
+  /** @throws UsageError if the events can still not be written */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
     this.flush();
     if (this.#fd !== null) closeSync(this.#fd);
-    if (this.#failure !== null) throw this.#failure.error;
+    if (this.#buffer.length > 0)
+      throw new UsageError(`cannot write ${this.#file}, so the run has no verdict:`, [
+        `${errorMessage(this.#failure?.error)} (free some space, or choose another disk with --out)`,
+      ]);
   }
 
   #write(line: string): void {
     this.#buffer.push(line);
     this.#bufferLength += line.length;
     if (this.#bufferLength >= FLUSH_BYTES) this.flush();
-    else this.#timer ??= setTimeout(() => this.flush(), FLUSH_MS);
+    else this.#timer ??= setTimeout(() => this.flush(), this.#failure === null ? FLUSH_MS : RETRY_MS);
   }
 
   /** Never decreases, since readers reject histories with decreasing times. */

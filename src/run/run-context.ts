@@ -27,8 +27,10 @@ export interface RunInput extends RunnableTest, StartedDatabase {
   readonly observer: RunObserver;
   /** When aborted, the run reverts its faults and stops. */
   readonly signal: AbortSignal;
-  /** Aborted when the run cannot pass any more. The current trial then ends early, and a short last read-back follows. */
+  /** When aborted, the current trial ends early, and the last read-back follows. */
   readonly endTrials: AbortSignal;
+  /** Aborted with `endTrials` if a violation is the reason. The verdict is then certain, so no wait is long. Absent: never. */
+  readonly refuted?: AbortSignal;
   /** Where the nodes and the run keep their files. Absent: they have none. */
   readonly dir?: string;
   /** Gets the trials so far whenever one begins or ends. */
@@ -102,7 +104,7 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
   const timeLimitMs = plan.known.length === 1 ? test.timeLimitMs : Math.min(test.timeLimitMs, KEY_PERIOD_MS);
   const parameters = { seed, concurrency, homes: clients.homes.length, timeLimitMs };
   const rate = chooseRate(connected, baseline);
-  const tracker = new RunTracker(workload, baseline, connected.endTrials);
+  const tracker = new RunTracker(workload, baseline, connected.refuted);
   const enough = new AbortController();
   history.listen((event) => {
     tracker.add(event);

@@ -57,23 +57,22 @@ export class RunTracker {
   readonly #workload: Workload;
   /** The invocation of the open operation of each process. */
   readonly #open = new Map<number, OpEvent>();
-  readonly #failedEarly: AbortSignal;
+  readonly #refuted: AbortSignal | undefined;
   #hasFailed = false;
   #revertedAt = Number.POSITIVE_INFINITY;
   #activeFaults = 0;
   #faultsSince: number | null = null;
 
-  /** `failedEarly`: aborted when the run is to end because it cannot pass any more. */
-  constructor(workload: Workload, baseline: Baseline, failedEarly: AbortSignal) {
-    this.#failedEarly = failedEarly;
+  constructor(workload: Workload, baseline: Baseline, refuted?: AbortSignal) {
+    this.#refuted = refuted;
     this.#workload = workload;
     this.ledger = new Ledger(workload);
     for (const service of baseline.services) this.beforeFaults.add(service, null);
   }
 
-  /** Whether the run cannot pass any more, such as after a crash or a failed recovery. No further trial is run then, and no wait is long. */
+  /** Whether the run ends because of a crash, a failed recovery or a violation. No further trial is run then, and no wait is long. */
   get hasFailed(): boolean {
-    return this.#hasFailed || this.#failedEarly.aborted;
+    return this.#hasFailed || this.#refuted?.aborted === true;
   }
 
   add(event: HistoryEvent): void {

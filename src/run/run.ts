@@ -22,6 +22,7 @@ import { readVersionOfKvtest } from "../core/version.js";
 import { createRun, formatRunId, writeJson } from "./create-run.js";
 import { createEarlyCheck } from "./early-check.js";
 import { RUN_FILES } from "./files.js";
+import { isDiskFull } from "./full-disk.js";
 import { HistoryWriter } from "./history-writer.js";
 import { createJournal, type JournalFile } from "./journals.js";
 import { type CheckOptions, createJudgeOptions } from "./judge-options.js";
@@ -138,17 +139,25 @@ async function record(
   const { dir, config, cluster, data, activity } = recording;
   const { observer, signal, failFast = false } = options;
   const { time } = cluster;
-  const endTrials = new AbortController();
+  const refuted = new AbortController();
+  const unwritable = new AbortController();
   const capture = new MessageCapture(cluster.messageLog ?? NO_MESSAGES);
   const announce = (because: string): void => {
     const goesOn = failFast ? "" : " The run goes on to look for other defects; Ctrl-C ends it.";
     observer.violation(hideValues(`${sentenceText(finishSentence([because]))}${goesOn}`));
-    if (failFast) endTrials.abort();
+    if (failFast) refuted.abort();
   };
   for (const { what, why } of [...(data?.harmful ?? []), ...(data?.changed ?? [])].slice(0, 1))
     announce(`${what}: ${why}`);
   const file = join(dir, RUN_FILES.history);
-  const history = new HistoryWriter(file, { time, onFailure: () => endTrials.abort() });
+  const history: HistoryWriter = new HistoryWriter(file, {
+    time,
+    onFailure(error) {
+      if (isDiskFull(dir, [errorMessage(error)])) history.record("disk-full", null);
+      observer.warning(`cannot write ${file}, so the trials end: ${errorMessage(error)}`);
+      unwritable.abort();
+    },
+  });
   const check = createEarlyCheck({
     file,
     history,
@@ -173,7 +182,8 @@ async function record(
       history,
       observer,
       signal,
-      endTrials: endTrials.signal,
+      endTrials: AbortSignal.any([refuted.signal, unwritable.signal]),
+      refuted: refuted.signal,
       onTrials: (trials) => saveTrials(dir, trials, observer),
       onReadBack: (isSettled) => check(failFast ? 1 : GROWTH.betweenTrials, isSettled),
     });

@@ -101,8 +101,8 @@ test("--fail-fast ends a run of locks within seconds of two holders", async () =
   let tokens = 0;
   const careless = ({ call }: Library): DatabaseClient => ({
     acquireLock: () => call(() => ++tokens),
-    renewLock: () => call(() => true),
-    releaseLock: () => call(() => true),
+    renewLock: () => call(() => undefined),
+    releaseLock: () => call(() => undefined),
   });
   const { verdict, dir } = await runService(careless, { workload: "lock", timeLimit: "120" }, { failFast: true });
   const last = JSON.parse(readFileSync(join(dir, "history.jsonl"), "utf8").trimEnd().split("\n").at(-1)!);

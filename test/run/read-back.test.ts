@@ -3,11 +3,13 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import type { Json } from "../../checker/history/event.js";
 import { runTest } from "../../src/config/run-test.js";
 import type { Trial } from "../../src/core/trial.js";
 import { listTableCells } from "../../src/report/trial-table.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
+import { runService } from "./virtual-service.js";
 
 const CALM: Trial = { name: "calm", steps: [{ faults: [], forMs: 1000 }] };
 const KILL: Trial = {
@@ -38,6 +40,31 @@ test.each(WORKLOADS)("a correct store keeps the writes of %s in every trial", as
 test.each(["set", "counter", "list-append"])("lost writes of %s are in the row of their trial", async (workload) => {
   const { column } = await run({ ...LOSSY, workload });
   expect(column("writes kept").slice(0, 2)).toEqual(["yes", expect.stringMatching(/^\d+ lost$/)]);
+});
+
+test("writes that no replica shows yet are waited for, and not counted as lost", async () => {
+  const lists = new Map<string, (readonly [visibleMs: number, element: Json])[]>();
+  const { verdict } = await runService(
+    ({ time, call }) => ({
+      appendToLog: (name, message) =>
+        call(
+          () =>
+            lists
+              .set(name, lists.get(name) ?? [])
+              .get(name)!
+              .push([time.nowMs() + 400, message]) - 1,
+        ),
+      readLog: (name, from) =>
+        call(() =>
+          (lists.get(name) ?? []).flatMap(([ms, message], i) =>
+            i >= from && ms <= time.nowMs() ? [[i, message] as const] : [],
+          ),
+        ),
+    }),
+    { workload: "log", rate: "50" },
+    { trials: [CALM, CALM] },
+  );
+  expect([verdict.status, verdict.lostWrites?.count], verdict.because).toEqual(["valid", 0]);
 });
 
 test("the checker of a workload says up to which trial its property held", async () => {

@@ -150,6 +150,17 @@ test("a trial that names the leader hits the node that leads at that time", asyn
   expect(hit.size).toBeGreaterThan(1);
 });
 
+test("the roles of a later trial follow the leader, which an earlier trial has replaced", async () => {
+  const options = { ...SMALL, mode: "raft", trials: "leader down, leader isolated, leader paused" };
+  const { history } = await runTest(planReference(options), { out: null });
+  const { trials } = readRunRecord(history)!;
+  const leaders = trials.map(
+    ({ from }) => history.run!.findLast(({ f, index }) => f === "leader" && index < from)?.value,
+  );
+  expect(trials.map(({ cast }) => cast?.node).slice(1)).toEqual(leaders.slice(1));
+  expect(new Set(leaders.slice(1)).size).toBe(2);
+});
+
 test("the keys of a trial are read back before the next one, with a sample of the older keys, and all keys at the end", async () => {
   const { history } = await runTest(planReference({ ...SMALL, trials: "isolated, all nodes killed" }, 2), {
     out: null,

@@ -301,6 +301,23 @@ test.each<[string, number, Line, string]>([
   expect(judge({ reads, end }).split(":")[0]).toBe(status);
 });
 
+test("replicas that agree at the end do not erase that they had diverged after an earlier trial", () => {
+  const compare = (first: number, second: number, outcome: string) => [
+    ...call("n1", "dump", { k: [first] }),
+    ...call("n2", "dump", { k: [second] }),
+    ...note("replicas", { nodes: ["n1", "n2"], addsClaim: true, outcome }),
+  ];
+  const early = [...COMPLETE.early, ...call("n1", "write", 3), ...call("n1", "write", 1)];
+  const judgeAfter = (trial: readonly Line[]) =>
+    judge({
+      early,
+      heal: [...COMPLETE.heal, ...note("read-back"), ...trial],
+      end: [...compare(2, 2, "agreed"), ...COMPLETE.end],
+    });
+  expect(judgeAfter(compare(1, 1, "agreed"))).toMatch(/^valid/);
+  expect(judgeAfter(compare(1, 3, "stalled"))).toMatch(/^invalid: replicas diverged/);
+});
+
 const FILE = { start: [], begin: [], heal: [], final: [], reads: [], end: [] };
 
 test("a history from elsewhere needs a successful read and write, and the history of a run its end", () => {
