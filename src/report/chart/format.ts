@@ -5,6 +5,7 @@ import { formatDuration, formatList, formatNumber, formatPercent, formatRate } f
 import type { Json } from "../../../checker/history/event.js";
 import { clientOf, type Operation } from "../../../checker/history/operation.js";
 import type { ShownOperation } from "../../../checker/linearizability/details.js";
+import { returnsValue, signatureOf } from "../../../checker/model/signatures.js";
 import { isArray } from "../../../checker/base/json.js";
 
 export { formatDuration, formatList, formatNumber, formatPercent, formatRate };
@@ -33,7 +34,7 @@ export const formatKey = (key: Json): string => (typeof key === "string" ? trunc
 export const formatOperation = (op: Pick<ShownOperation, "f" | "type" | "value">, max = 24): string => {
   const mops = microOperations(op.value);
   if (mops !== null) return transaction(truncate(op.f, max), mops, max);
-  if (ANSWERS.has(op.f)) {
+  if (showsAnswer(op.f)) {
     const answer = op.type === "ok" ? held(op.value, Math.max(4, max - op.f.length - 3)) : "?";
     return `${op.f} → ${answer}`;
   }
@@ -48,7 +49,8 @@ export const formatOperation = (op: Pick<ShownOperation, "f" | "type" | "value">
 };
 
 /** Operations without an argument; their result is shown. */
-const ANSWERS: ReadonlySet<string> = new Set(["read", "dequeue", "drain", "generate"]);
+const showsAnswer = (f: string): boolean =>
+  (returnsValue(f) && signatureOf(f)?.argument === "none") || f === "drain" || f === "generate";
 
 type MicroOperation = readonly [f: string, key: Json, value: Json];
 const MICRO: ReadonlySet<Json> = new Set(["r", "w", "append", "add", "scan", "rp"]);
@@ -99,7 +101,7 @@ export const toShownOperation = (op: Operation): ShownOperation => ({
   type: op.type,
   f: op.f,
   key: op.key,
-  value: op.type === "ok" && (ANSWERS.has(op.f) || microOperations(op.result) !== null) ? op.result : op.value,
+  value: op.type === "ok" && (showsAnswer(op.f) || microOperations(op.result) !== null) ? op.result : op.value,
 });
 
 /** Capitalizes the first word of a sentence, unless it is a name such as n2. */
