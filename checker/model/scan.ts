@@ -50,12 +50,13 @@ const listElements = (op: Operation): readonly string[] => (isScan(op) ? rowsOf(
 export function projectToKeys(
   operations: readonly Operation[],
   rows: readonly string[],
-): ReadonlyMap<string, readonly Operation[]> {
-  const listKeys = indexKeys(new Set([...rows, ...operations.flatMap(listElements)]));
-  const byKey = new Map<string, Operation[]>();
+): ReadonlyMap<string | null, readonly Operation[]> {
+  const named = operations.filter((op) => isScan(op) || op.key !== null);
+  const listKeys = indexKeys(new Set([...rows, ...named.flatMap(listElements)]));
+  const byKey = new Map<string | null, Operation[]>();
   for (const op of operations) {
     if (!isScan(op)) {
-      addTo(byKey, op.key!, op);
+      addTo(byKey, op.key, op);
       continue;
     }
     const returned = new Map(rowsOf(op));

@@ -1,64 +1,149 @@
 /** Decides whether replicas converged in a history that has final reads instead of the states of the replicas. */
 
-import { isArray } from "../base/json.js";
+import { isArray, type Json, sameJson } from "../base/json.js";
 import { addTo } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import { canonical, formatValue } from "../history/canonical.js";
-import { clientOf, type History, type Operation } from "../history/operation.js";
+import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
-import { answerOf } from "../model/signatures.js";
+import { isPut } from "../model/kv.js";
+import { findPredicateProblem } from "../model/predicate.js";
+import { casPair } from "../model/register.js";
+import { isScan, projectToKeys } from "../model/scan.js";
+import { answerOf, signatureOf } from "../model/signatures.js";
 import type { Verdict } from "../verdict.js";
 import { findFinalReads } from "./eventual-set.js";
 import { collectWitness, unknownVerdict } from "./evidence.js";
 
 /**
- * Compares the final reads of each key (`findFinalReads`). `invalid`: two of them differ, which assumes that the recorder waited
- * long enough. `valid`: every key that was written was read at two nodes or more, and no read that is marked as final failed.
+ * Compares the final reads of each key (`findFinalReads`). A scan is a read of each key that it selects.
  *
- * The order of the elements of a set does not matter, and a counter that is missing is 0.
+ * `invalid`: two of them differ, which assumes that the recorder waited long enough after the last write. Nobody can wait for a
+ * write of unknown outcome, which may take effect at any time, so a difference that such writes can explain is `unknown`.
+ * `valid`: every key that was written was read at two nodes or more, and no read that is marked as final failed.
  */
 export function checkFinalReads(history: History): Verdict<null> {
   const checker = "converges";
-  const { finalReads, names } = columnsOf(history);
-  const describeState = ({ result }: Operation): string => {
-    if (!names.includes("add") && !names.includes("broadcast")) return canonical(result);
-    return canonical(isArray(result) ? result.map(canonical).sort() : result || []);
-  };
-  const byKey = new Map<string | null, Operation[]>();
-  for (const op of history.operations) addTo(byKey, op.key, op);
+  const { finalReads, names, initial } = columnsOf(history);
+  const unreadable = history.operations.map(findScanProblem).find((found) => found !== null);
+  if (unreadable !== undefined) return unknownVerdict(checker, unreadable, null);
+  const isSame = (a: Json, b: Json): boolean => describeState(a, names) === describeState(b, names);
+  const rows = [...initial.keys()].filter((key) => key !== null);
+  const allWrites = history.operations.filter(isWrite);
+  const writesWithoutKey = allWrites.filter(({ key }) => key === null);
   let problem: string | null = null;
-  let count = 0;
-  for (const [key, operations] of byKey) {
+  const compared = new Set<number>();
+  for (const [key, operations] of projectToKeys(history.operations, rows)) {
     const ofKey = key === null ? "" : ` of key ${key}`;
-    const writes = operations.filter((op) => !isRead(op) && op.type !== "fail");
+    // An operation without a key may read or write any key.
+    const writes = key === null ? allWrites : [...operations.filter(isWrite), ...writesWithoutKey];
     const answered = operations.filter((op) => isRead(op) && op.type === "ok");
-    const reads = findFinalReads(history, writes, answered);
-    const other = reads.find((read) => describeState(read) !== describeState(reads[0]!));
-    if (other !== undefined) {
-      const pair = [reads[0]!, other];
-      const answers = pair.map((read) => `${nameReader(read)} returned ${formatValue(read.result)}`);
-      const because = `The final reads${ofKey} differ: ${answers.join(" and ")}.`;
-      return { status: "invalid", checker, because, witness: collectWitness(pair), details: null };
+    const reads = findFinalReads(history, writes, answered).toSorted((a, b) => a.invoked - b.invoked);
+    const differences = listDifferences(reads, names);
+    const earlier = differences.length === 0 ? [] : answered.filter((read) => endOf(read) < reads[0]!.invoked);
+    const pending = findPendingWrites(writes, earlier, initial.get(key) ?? null);
+    for (const [first, second] of differences) {
+      const answers = [first, second].map((read) => `${nameReader(read)} returned ${formatValue(read.result)}`);
+      const differ = `The final reads${ofKey} differ: ${answers.join(" and ")}.`;
+      if (!canExplain(pending, [first, second], isSame))
+        return { status: "invalid", checker, because: differ, witness: collectWitness([first, second]), details: null };
+      problem ??= `${differ} A write of unknown outcome may have taken effect only then. Wait, and read every node again.`;
     }
     const readers = new Set(reads.map(nameReader));
     const unread = operations.find((op) => finalReads.has(op.invoked) && isRead(op) && !readers.has(nameReader(op)));
     if (unread !== undefined)
       problem ??= `No final read${ofKey} succeeded at ${nameReader(unread)} after the last write.`;
-    if (writes.length > 0 && readers.size < 2)
+    if (operations.some(isWrite) && readers.size < 2)
       problem ??= `Fewer than two nodes answered a final read${ofKey} after the last write.`;
-    count += reads.length;
+    for (const { invoked } of reads) compared.add(invoked);
   }
-  if (count < 2) problem ??= "There are no final reads to compare.";
+  if (compared.size < 2) problem ??= "There are no final reads to compare.";
   if (problem !== null) return unknownVerdict(checker, problem, null);
   return {
     status: "valid",
     checker,
-    because: `All ${formatCount(count, "final read")} agree.`,
+    because: `All ${formatCount(compared.size, "final read")} agree.`,
     witness: [],
     details: null,
   };
 }
 
+type Pair = readonly [Operation, Operation];
+type IsSame = (a: Json, b: Json) => boolean;
+
 const isRead = ({ f }: Operation): boolean => answerOf(f) === "value";
 
+const isWrite = ({ f, type }: Operation): boolean => type !== "fail" && signatureOf(f)?.writes !== false;
+
 const nameReader = (read: Operation): string => read.node ?? `client ${clientOf(read)}`;
+
+const findScanProblem = (op: Operation): string | null =>
+  isScan(op) ? findPredicateProblem(op.f, op.value, op.type === "ok" ? op.result : []) : null;
+
+/**
+ * The same text for states that mean the same. The order of the elements of a set does not matter, and a counter that is missing
+ * is 0. In a key-value store, a get may return the empty text for a missing key. `names`: of all operations in the history.
+ */
+function describeState(state: Json, names: readonly string[]): string {
+  if (names.includes("add") || names.includes("broadcast"))
+    return canonical(isArray(state) ? state.map(canonical).sort() : state || []);
+  return canonical(state === "" && (names.includes("get") || names.includes("scan")) ? null : state);
+}
+
+/** A pair of reads for any two states that were returned. */
+function listDifferences(reads: readonly Operation[], names: readonly string[]): readonly Pair[] {
+  const byState = new Map<string, Operation[]>();
+  for (const read of reads) addTo(byState, describeState(read.result, names), read);
+  const examples = Array.from(byState.values(), ([read]) => read!);
+  return examples.flatMap((second, i) => examples.slice(0, i).map((first): Pair => [first, second]));
+}
+
+const replacesValue = (op: Operation): boolean => isPut(op) || op.f === "cas" || op.f === "delete";
+
+const changesByValue = ({ f }: Operation): boolean => ["add", "broadcast", "append", "remove"].includes(f);
+
+const findWrittenValue = (op: Operation): Json =>
+  op.f === "cas" ? (casPair(op)?.[1] ?? null) : op.f === "delete" ? null : op.value;
+
+/**
+ * The writes of unknown outcome, without those that had taken effect by the end of one of the `earlier` reads. A read proves that
+ * if it returned the value or element of the write, and nothing else can have put it there.
+ */
+function findPendingWrites(writes: readonly Operation[], earlier: readonly Operation[], initial: Json): Operation[] {
+  const returned = earlier.map(({ result }) => result);
+  const states = new Set(returned.map(canonical));
+  const elements = new Set(Array.from(new Set(returned.filter(isArray).flat()), canonical));
+  const isProven = (write: Operation): boolean => {
+    const value = findWrittenValue(write);
+    if (!(replacesValue(write) ? states : elements).has(canonical(value))) return false;
+    const mayProduceIt = (other: Operation): boolean =>
+      replacesValue(write) !== replacesValue(other) || sameJson(findWrittenValue(other), value);
+    const wasInitial = [initial, ...(isArray(initial) ? initial : [])].some((one) => sameJson(one, value));
+    return !wasInitial && !writes.some((other) => other !== write && mayProduceIt(other));
+  };
+  return writes.filter((write) => write.type === "info" && !isProven(write));
+}
+
+/** Whether two reads may differ only because some of the `pending` writes had reached one replica and not the other. */
+function canExplain(pending: readonly Operation[], [first, second]: Pair, isSame: IsSame): boolean {
+  // Other writes may do anything, and so may all of them to a read that returns more than the value of their key.
+  const isUnderstood = (op: Operation): boolean => op.key === first.key && (replacesValue(op) || changesByValue(op));
+  const hasVersion = first.f === "versioned-get" || second.f === "versioned-get";
+  if (pending.some((op) => hasVersion || !isUnderstood(op))) return true;
+  const changes = pending.filter(changesByValue).map(({ value }) => value);
+  const isUnchanged = (element: Json): boolean => !changes.some((change) => sameJson(change, element));
+  const mayBecome = (a: Json, b: Json): boolean => {
+    if (changes.length === 0) return isSame(a, b);
+    const [listA, listB] = [a ?? [], b ?? []];
+    if (isArray(listA) && isArray(listB)) return isSame(listA.filter(isUnchanged), listB.filter(isUnchanged));
+    const [sumA, sumB] = [a ?? 0, b ?? 0];
+    if (typeof sumA === "number" && typeof sumB === "number" && changes.every((change) => typeof change === "number"))
+      return Math.abs(sumA - sumB) <= changes.reduce((total, change) => total + Math.abs(change), 0);
+    return true;
+  };
+  const replacements = pending.filter(replacesValue).map(findWrittenValue);
+  return (
+    mayBecome(first.result, second.result) ||
+    replacements.some((value) => mayBecome(value, first.result) || mayBecome(value, second.result))
+  );
+}
