@@ -98,7 +98,8 @@ const explainDerivation = (
   // Adya's names with "item" are those of cycles in which nobody missed a row of a predicate.
   const hasPhantom = proof.flat().some(({ kind, read }) => kind === "rw" && isMissedRow(committed, read));
   const type = commonType(proof.map(typeOf)).replace("-item", hasPhantom ? "" : "-item");
-  const because = either === null ? describeCycle(shown[0]!, cycles[0]!.length) : text.either(either, shown);
+  const sentences = shown.map((edges, i) => describeCycle(edges, cycles[i]!.length));
+  const because = either === null ? sentences[0]! : text.either(either, sentences);
   return { type, because, edges: shown.flat() };
 };
 
@@ -120,7 +121,7 @@ const commonType = (types: readonly string[]): string => {
 };
 
 /** "T1 precedes T2, because ...; yet T2 precedes T1, because ..." `length`: of the whole cycle. */
-const describeCycle = (edges: readonly ShownEdge[], length = edges.length): string => {
+const describeCycle = (edges: readonly ShownEdge[], length: number): string => {
   const steps = edges.slice(0, STEPS_MAX).map(({ from, to, because }, i) => {
     return `${i === length - 1 ? "yet " : ""}${from} precedes ${to}, because ${because}`;
   });
@@ -166,9 +167,9 @@ class DependencyText {
   }
 
   /** "the order of T1 and T2 is unknown, but each one leads to a contradiction. If T1 came first, ..." */
-  either([a, b]: readonly [number, number], [first, second]: readonly (readonly ShownEdge[])[]): string {
+  either([a, b]: readonly [number, number], [first, second]: readonly string[]): string {
     const [one, other] = [this.#writer(a), this.#writer(b)];
-    return `the order of ${one} and ${other} is unknown, but each one leads to a contradiction. If ${one} came first, ${describeCycle(first!)}. If ${other} came first, ${describeCycle(second!)}`;
+    return `the order of ${one} and ${other} is unknown, but each one leads to a contradiction. If ${one} came first, ${first}. If ${other} came first, ${second}`;
   }
 
   #sentence(one: Dependency): string {

@@ -83,13 +83,16 @@ export const unknownVerdict = <Details>(checker: string, because: string, detail
   details,
 });
 
-/** Formats values as JSON and counts those beyond `max`: `3, 5, 9 and 12 more`. */
-export const formatSample = (values: readonly unknown[], max = 5): string => {
+/**
+ * Formats values as JSON and counts those beyond `max`: `3, 5, 9 and 12 more`. `count`: how many there are in all, if `values` are
+ * only the first ones.
+ */
+export const formatSample = (values: readonly unknown[], max = 5, count = values.length): string => {
   const shown = values
     .slice(0, max)
     .map((value) => JSON.stringify(value))
     .join(", ");
-  return values.length > max ? `${shown} and ${values.length - max} more` : shown;
+  return count > max ? `${shown} and ${count - max} more` : shown;
 };
 
 /** Number of operations by outcome. */

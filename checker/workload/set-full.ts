@@ -260,15 +260,13 @@ const collectProof = ({ element, known, lastAbsent, phantom, twice, fate }: Elem
 
 const describeErrors = (bad: readonly ElementTimeline[], details: SetFullDetails, linearizable: boolean): string => {
   const { lostCount, lost, staleCount, stale, duplicatedCount, duplicated, phantomCount, phantoms } = details;
+  const describe = (count: number, what: string, sample: readonly unknown[]): readonly string[] =>
+    count === 0 ? [] : [`${formatCount(count, "element")} ${what} (${formatSample(sample, 3, count)})`];
   const parts = [
-    ...(lostCount > 0 ? [`${formatCount(lostCount, "element")} lost (${formatSample(lost, 3)})`] : []),
-    ...(linearizable && staleCount > 0
-      ? [`${formatCount(staleCount, "element")} stale (${formatSample(stale, 3)})`]
-      : []),
-    ...(duplicatedCount > 0
-      ? [`${formatCount(duplicatedCount, "element")} more than once in a read (${formatSample(duplicated, 3)})`]
-      : []),
-    ...(phantomCount > 0 ? [`${formatCount(phantomCount, "element")} never added (${formatSample(phantoms, 3)})`] : []),
+    ...describe(lostCount, "lost", lost),
+    ...(linearizable ? describe(staleCount, "stale", stale) : []),
+    ...describe(duplicatedCount, "more than once in a read", duplicated),
+    ...describe(phantomCount, "never added", phantoms),
   ];
   const [first] = bad;
   return `${parts.join("; ")}. ${first === undefined ? "" : describeElement(first)}`;

@@ -3,6 +3,8 @@ import type { Json } from "../../../checker/history/event.js";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 import { checkSet } from "../../../checker/workload/set.js";
 import { checkSetFull } from "../../../checker/workload/set-full.js";
+import { checkHistory } from "../../../checker/check-history.js";
+import { inTurn } from "../history/in-turn.js";
 import { draws as drawsOf } from "../staleness/draws.js";
 import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
 import { chooseSeed, rounds } from "../../rounds.js";
@@ -185,4 +187,13 @@ test("without reads, without additions or with malformed reads the verdict is un
     "not a history that can be judged: event 2: read 7, expected a list",
     "not a history that can be judged: event 2: read 7, expected a list",
   ]);
+});
+
+test.each([
+  [58, "58 elements lost (0, 1, 2 and 55 more)"],
+  [3, "3 elements lost (0, 1, 2)"],
+])("of %i lost elements, those that are not named are all counted", (length, sentence) => {
+  const adds = Array.from({ length }, (_, element) => `add ${element}`);
+  const { history } = checkHistory(inTurn(...adds, "read nil -> []"));
+  expect(checkSetFull(history).because).toContain(sentence);
 });
