@@ -13,7 +13,7 @@ export interface Predicate {
   readonly returned?: readonly string[];
 }
 
-/** Numbers select numeric keys by size, texts select by character codes, and null is no bound. */
+/** Numbers select numeric keys by size, texts select in the orders of `selectRows`, and null is no bound. */
 type Bound = string | number | null;
 
 /**
@@ -26,18 +26,16 @@ type Bound = string | number | null;
  */
 export function parsePredicate(name: string, argument: Json, rows: readonly Row[]): Predicate | null {
   const scan = name === "scan" ? parseScan(argument) : null;
-  const selects = name === "scan" ? scan && selectKeys(scan, rows) : parseCondition(argument);
+  const selects = name === "scan" ? scan && selectRows(scan, rows) : parseCondition(argument);
   return selects && Object.assign((key: string, value: Json) => value !== null && selects(key, value), selects);
 }
 
 interface Scan {
-  readonly low: Bound;
-  readonly high: Bound;
-  /** Whether the higher bound was given first. */
-  readonly isReversed: boolean;
+  readonly from: Bound;
+  readonly to: Bound;
   readonly limit: number | null;
   /** null: the argument does not say. */
-  readonly isDescending: boolean | null;
+  readonly descending: boolean | null;
 }
 
 function parseScan(argument: Json): Scan | null {
@@ -50,15 +48,11 @@ function parseScan(argument: Json): Scan | null {
   if (to === "") return null;
   if (from !== null && to !== null && typeof from !== typeof to) return null;
   if ((limit !== null && !isCount(limit)) || (descending !== null && typeof descending !== "boolean")) return null;
-  const isReversed = from !== null && to !== null && from > to;
-  return {
-    low: isReversed ? to : from,
-    high: isReversed ? from : to,
-    isReversed,
-    limit,
-    isDescending: descending ?? (isReversed ? true : null),
-  };
+  return { from, to, limit, descending };
 }
+
+/** Whether the higher bound was given first. */
+const hasReversedBounds = ({ from, to }: Scan): boolean => from !== null && to !== null && from > to;
 
 const isBound = (bound: Json): bound is Bound =>
   bound === null || typeof bound === "string" || typeof bound === "number";
@@ -67,18 +61,47 @@ const isBound = (bound: Json): bound is Bound =>
 type Order = (key: string) => string | number;
 
 /**
- * The keys that a scan must have returned if they had a row. Where stores differ in what a request means, these are the keys
- * that it selects in every meaning, and the returned ones that it selects in any.
+ * Most stores sort texts by code points, which is the order of their bytes in UTF-8. Those in Java or JavaScript may sort by UTF-16
+ * code units. A scan must have returned the keys that it selects in each of these orders that its rows fit.
  */
-function selectKeys({ low, high, isReversed, limit, isDescending }: Scan, rows: readonly Row[]): Predicate {
+function selectRows(scan: Scan, rows: readonly Row[]): Predicate {
+  const keys = rows.map(([key]) => key);
+  const byUnits = selectKeys(scan, keys);
+  const recode = (bound: Bound): Bound => (typeof bound === "string" ? toCodePointOrder(bound) : bound);
+  // Keys are compared only with these texts, and the orders agree on a text that needs no recoding.
+  if ([scan.from, scan.to, ...keys].every((text) => recode(text) === text)) return byUnits;
+  const recoded = selectKeys({ ...scan, from: recode(scan.from), to: recode(scan.to) }, keys.map(toCodePointOrder));
+  const orders: readonly Predicate[] = [byUnits, (key, value) => recoded(toCodePointOrder(key), value)];
+  const fitting = orders.filter((selects) => rows.every(([key, value]) => selects(key, value)));
+  const required = fitting.length === 0 ? orders : fitting;
+  return Object.assign((key: string, value: Json) => required.every((selects) => selects(key, value)), {
+    returned: keys,
+  });
+}
+
+/** Moves the surrogates (D800 to DFFF) above all other code units, so that `<` compares texts by their code points. */
+const toCodePointOrder = (text: string): string =>
+  text.replace(/[\ud800-\uffff]/g, (unit) => {
+    const code = unit.charCodeAt(0);
+    return String.fromCharCode(code < 0xe000 ? code + 0x2000 : code - 0x800);
+  });
+
+/**
+ * The keys that a scan must have returned if they had a row, given the `keys` that it did return. Where stores differ in what a
+ * request means, these are the keys that it selects in every meaning, and the returned ones that it selects in any.
+ */
+function selectKeys(scan: Scan, keys: readonly string[]): Predicate {
+  const { from, to, limit } = scan;
+  const isReversed = hasReversedBounds(scan);
+  const isDescending = scan.descending ?? (isReversed ? true : null);
+  const [low, high] = isReversed ? [to, from] : [from, to];
   const bounds = [low, high] as const;
   const order: Order = typeof (low ?? high) === "number" ? Number : String;
   const isInside = (key: string): boolean =>
     (low === null || (isReversed ? order(key) > low : order(key) >= low)) && (high === null || order(key) < high);
   // A limit of 0 means no limit to some stores.
-  const isFull = limit !== null && (limit === 0 ? rows.length === 0 : rows.length >= limit);
+  const isFull = limit !== null && (limit === 0 ? keys.length === 0 : keys.length >= limit);
   if (!isFull && !isReversed) return Object.assign(isInside, { bounds });
-  const keys = rows.map(([key]) => key);
   if (isFull && keys.length > limit) return Object.assign(() => false, { bounds, returned: keys });
   const returned = new Set(keys);
   // Without bounds, numeric keys may be sorted as texts or by size.
@@ -160,13 +183,13 @@ export function findPredicateProblem(name: string, argument: Json, answer: Json)
   const rows = parseRows(answer);
   if (rows === null)
     return describe(` returned ${canonical(answer).slice(0, 60)}, expected values by key ({} if there are none)`);
-  if (scan === null || scan.isReversed) return null;
-  const { low, high } = scan;
+  if (scan === null || hasReversedBounds(scan)) return null;
+  const { from: low, to: high } = scan;
   if (high !== null && rows.some(([key]) => key === nameKey(high)))
     return describe(" returned its upper bound: if ranges include it, record the key after it as the bound");
   if ((low === null) === (high === null) || rows.length === 0) return null;
   // With only one bound, the argument does not show whether the bounds are reversed.
-  const isInside = selectKeys({ ...scan, limit: null }, []);
+  const isInside = selectRows({ ...scan, limit: null }, rows);
   const isOpposite = rows.every(([key, value]) => !isInside(key, value) || key === nameKey(low));
   return isOpposite && rows.some(([key]) => key !== nameKey(low))
     ? describe(

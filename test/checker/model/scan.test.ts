@@ -85,6 +85,29 @@ test("a scan with a limit and without bounds may sort numbers by size or as text
   expect([after("{8 1}"), after("{10 1}"), after("{9 1}")]).toEqual(["valid", "valid", "invalid"]);
 });
 
+// In UTF-8, U+FF5E comes before U+1F600. In UTF-16, it comes after it.
+test.each([
+  ["[nil nil 2]", '{"a" 1 "～" 2}', "valid"],
+  ["[nil nil 2]", '{"a" 1 "😀" 3}', "valid"],
+  ["{:limit 2 :descending false}", '{"～" 2 "😀" 3}', "invalid"],
+  ["[nil nil 1]", '{"～" 2}', "invalid"],
+  ["{:limit 1 :descending true}", '{"😀" 3}', "valid"],
+  ["{:limit 1 :descending true}", '{"～" 2}', "valid"],
+  ["{:limit 1 :descending true}", '{"a" 1}', "invalid"],
+  ['["a" "😀"]', '{"a" 1 "～" 2}', "valid"],
+  ['["a" "😀"]', '{"a" 1}', "valid"],
+  ['["a" "😀"]', '{"～" 2}', "invalid"],
+  ['["｟" nil]', '{"😀" 3}', "valid"],
+  ['["｟" nil]', "{}", "valid"],
+  ['["｟" nil]', '{"😀" 9}', "invalid"],
+  ['["～" "😁"]', '{"～" 2 "😀" 3}', "valid"],
+  ['["b" "｟"]', '{"😀" 3}', "invalid"],
+])("a scan may sort texts by code points or by UTF-16 code units: %s returning %s is %s", (range, rows, status) => {
+  expect(judge('put ["a" 1]', 'put ["～" 2]', 'put ["😀" 3]', `scan ${range} -> ${rows}`).status).toBe(status);
+  const insert = 'txn [[:w "a" 1] [:w "～" 2] [:w "😀" 3]]';
+  expect(judge(insert, `txn [[:scan ${range} nil]] -> [[:scan ${range} ${rows}]]`).status).toBe(status);
+});
+
 describe("however many operations timed out,", () => {
   const keys = Array.from({ length: 30 }, (_, i) => `k${i}`);
   const timeOut = (client: number, operation: string): string =>
