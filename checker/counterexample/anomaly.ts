@@ -3,7 +3,8 @@
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import type { ExplainedAnomaly } from "../isolation/details.js";
-import { MISSED, mopValue, type TxnHistory } from "../history/transaction-columns.js";
+import { findStep, MISSED, mopValue, type TxnHistory, txnValue } from "../history/transaction-columns.js";
+import { findImpossibleRows, parseRows } from "../model/predicate.js";
 import { type Finding, INITIAL, txnsOf } from "../isolation/finding.js";
 import type { Writers } from "../isolation/writers.js";
 import { TransactionNames, formatKey, formatElement, formatPredicate } from "./transaction-names.js";
@@ -97,12 +98,17 @@ class Sentences {
   #oddElement(type: string, { txn, mop, element }: Case<"odd-element">): string {
     if (type === "wrong-row") {
       const read = `${this.#cast.name(txn)}'s ${formatPredicate(this.#history, txn, mop)}`;
+      const [name, argument, answer] = txnValue(this.#history, txn)[findStep(this.#history, txn, mop)]!;
+      const impossible = name === "scan" ? findImpossibleRows(argument, parseRows(answer)!) : null;
+      if (impossible !== null) return `${read} ${impossible}`;
       return this.#history.mopLength[mop] === MISSED
         ? `${read} did not return ${this.#keyOf(mop)}, although every version that it can have seen matches`
         : `${read} returned ${this.#keyOf(mop)} = ${formatElement(mopValue(this.#history, mop)[2])}, which does not match or is there twice`;
     }
     const what = this.#read(txn, mop);
     const which = this.#element(element);
+    if (type === "garbage-read" && !this.#list && this.#history.elementValue(element) === null)
+      return `${what}, but it had an initial value, and no transaction deleted it`;
     if (type === "garbage-read") return `${what}, but no transaction ever wrote ${which} to it`;
     if (type === "future-read") return `${what} before it wrote ${which} itself`;
     return `${what}, which contains ${which} more than once`;

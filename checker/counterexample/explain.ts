@@ -73,6 +73,10 @@ function impossibleValue({ history, sources }: RegisterPart, i: number): Reason 
     if (failed !== undefined) {
       return { pattern: "read of a failed write", because: `${saw}, but ${phraseOf(failed)} had failed` };
     }
+    if (valueRead(op) === null) {
+      const because = `${saw}, but the initial value was ${formatShort(history.values[INIT]!)}, and nobody deleted it`;
+      return { pattern: "missing initial value", because };
+    }
     return { pattern: "value never written", because: `${saw}, but ${formatShort(valueRead(op))} was never written` };
   }
   if (start[setters[0]!]! < end[i]!) return null;

@@ -8,13 +8,15 @@ import type { RemainingSteps } from "../base/minimize.js";
 import { formatShort, shownOperation } from "../counterexample/counterexample.js";
 import { clientOf, type Operation } from "../history/operation.js";
 import type { Model } from "../model/model.js";
-import { isScan, restrictScan, showsPhantom } from "../model/scan.js";
+import { findScanError, isScan, restrictScan, showsPhantom } from "../model/scan.js";
 import type { Counterexample } from "./details.js";
 import type { KeyCheck } from "./key-check.js";
 import { ObjectKey } from "./object-key.js";
 
 export class ScannedKeys extends ObjectKey {
   readonly #operations: readonly Operation[];
+  /** A scan whose rows do not fit its own request. */
+  readonly #impossible: Operation | undefined;
   /** The checks of single keys that have not found an order. */
   #singles: readonly KeyCheck[];
 
@@ -22,6 +24,7 @@ export class ScannedKeys extends ObjectKey {
   constructor(model: Model<unknown>, operations: readonly Operation[], singles: readonly KeyCheck[]) {
     super(model, null, operations);
     this.#operations = operations;
+    this.#impossible = operations.find((op) => isScan(op) && findScanError(op) !== null);
     this.#singles = singles;
     this.#collectAnswers();
   }
@@ -38,12 +41,13 @@ export class ScannedKeys extends ObjectKey {
 
   #collectAnswers(): void {
     this.#singles = this.#singles.filter(({ answer, isOpen }) => isOpen || answer === "invalid");
-    if (!this.#singles.some(({ answer }) => answer === "invalid")) return;
+    if (this.#impossible === undefined && !this.#singles.some(({ answer }) => answer === "invalid")) return;
     this.answer = "invalid";
     this.isOpen = false;
   }
 
   override explain(budget: RemainingSteps): Counterexample {
+    if (this.#impossible !== undefined) return explainImpossibleScan(this.#impossible);
     const single = this.#singles.find(({ answer }) => answer === "invalid");
     if (single === undefined) return super.explain(budget);
     const example = single.explain(budget);
@@ -62,3 +66,10 @@ export class ScannedKeys extends ObjectKey {
     };
   }
 }
+
+const explainImpossibleScan = (scan: Operation): Counterexample => ({
+  key: null,
+  because: `client ${clientOf(scan)}'s scan of ${formatShort(scan.value)} ${findScanError(scan)}`,
+  operations: [shownOperation(scan)],
+  pattern: "wrong row",
+});

@@ -75,6 +75,7 @@ function selectRows(scan: Scan, rows: readonly Row[]): Predicate {
   const fitting = orders.filter((selects) => rows.every(([key, value]) => selects(key, value)));
   const required = fitting.length === 0 ? orders : fitting;
   return Object.assign((key: string, value: Json) => required.every((selects) => selects(key, value)), {
+    bounds: required.includes(byUnits) ? byUnits.bounds : undefined,
     returned: keys,
   });
 }
@@ -196,4 +197,20 @@ export function findPredicateProblem(name: string, argument: Json, answer: Json)
         " returned only rows on the other side of its bound: if it is descending, record it as {from, to, limit, descending} with the lower bound as from",
       )
     : null;
+}
+
+/** Why no state of the store can explain the rows of a scan, such as `returned key a twice`; null if some state can. */
+export function findImpossibleRows(argument: Json, rows: readonly Row[]): string | null {
+  const scan = parseScan(argument)!;
+  const { limit } = scan;
+  if (limit !== null && limit > 0 && rows.length > limit)
+    return `returned ${rows.length} rows, more than its limit of ${limit}`;
+  const selects = selectRows(scan, rows);
+  const seen = new Set<string>();
+  for (const [key, value] of rows) {
+    if (seen.has(key)) return `returned key ${key} twice`;
+    if (!selects(key, value)) return `returned key ${key}, which is outside its range`;
+    seen.add(key);
+  }
+  return null;
 }

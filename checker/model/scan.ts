@@ -11,7 +11,7 @@ import type { Json } from "../history/event.js";
 import { copyOperation, type Operation } from "../history/operation.js";
 import { isSameValue, operationIdentity } from "./answer.js";
 import { INCONSISTENT, markBuiltIn, type Model } from "./model.js";
-import { indexRows, parsePredicate, parseRows, type Predicate, type Row } from "./predicate.js";
+import { findImpossibleRows, indexRows, parsePredicate, parseRows, type Predicate, type Row } from "./predicate.js";
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "./signatures.js";
 
 /** The value of each key, by its number; null if it is missing. */
@@ -22,6 +22,9 @@ export const isScan = ({ f }: Operation): boolean => f === "scan";
 /** `Model.problem` has validated both. */
 const rowsOf = memoize((scan: Operation): readonly Row[] => (scan.type === "ok" ? parseRows(scan.result)! : []));
 const rangeOf = memoize((scan: Operation): Predicate => parsePredicate("scan", scan.value, rowsOf(scan))!);
+
+/** Why a scan is wrong whatever the other operations did; null if it is not. */
+export const findScanError = (scan: Operation): string | null => findImpossibleRows(scan.value, rowsOf(scan));
 
 /** Returns a function that lists those of `names` that a scan selects. */
 function indexKeys(names: Iterable<string>): (scan: Operation) => readonly string[] {

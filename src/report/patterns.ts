@@ -9,6 +9,7 @@ const PATTERNS = new Map<string, Words>(
     "changed data": ["data came back changed", "the database accepts a key or value, and returns another"],
     "harmful data": ["a key or value broke a node", "a client can end a node or stop all writes with one request"],
     "lost write": ["acknowledged writes were lost", "a write that the database confirmed is gone"],
+    "missing initial value": ["initial data was missing", "a read finds nothing where a value was from the start"],
     "diverged replicas": [
       "the replicas never agreed again",
       "nodes keep different values, long after the last fault and write",
@@ -67,7 +68,10 @@ const PATTERNS = new Map<string, Words>(
       "it misses a write of a transaction that came before it (G-single)",
     ],
     phantom: ["a scan missed a row", "a read by predicate lacks a row that an earlier transaction inserted"],
-    "wrong row": ["a scan returned the wrong rows", "a row does not match, or one that always matched is missing"],
+    "wrong row": [
+      "a scan returned the wrong rows",
+      "a row does not match or is one too many, or one that always matched is missing",
+    ],
     "inconsistent transaction": [
       "a transaction contradicted itself",
       "a read differs from what the same transaction had read or written",

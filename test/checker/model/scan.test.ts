@@ -33,6 +33,17 @@ test("a row that a scan misses is a phantom", () => {
   ]);
 });
 
+test("an initial row that a read misses is called missing, and not a value that nobody wrote", () => {
+  const explain = (read: string) => checkLinearizable(checkHistory(inTurn("init {:b 0}", "put [:a 1]", read)).history);
+  for (const read of ["scan [:a :z] -> {:a 1}", "get [:b nil] -> [:b nil]"]) {
+    const { because, details } = explain(read);
+    expect(because).toContain("read nil, but the initial value was 0, and nobody deleted it");
+    expect(details.counterexamples[0]!.pattern).toBe("missing initial value");
+  }
+  expect(explain("scan [:a :z] -> {:a 1 :b 7}").because).toContain("7 was never written");
+  expect(judge("init {:b 0}", "txn [[:w :a 1] [:r :b nil]]").because).toContain("it had an initial value");
+});
+
 describe("after puts of a, b, c and d", () => {
   const puts = ["put [:a 1]", "put [:b 2]", "put [:c 3]", "put [:d 4]"];
 
@@ -61,6 +72,16 @@ describe("after puts of a, b, c and d", () => {
     expect(judge(...puts, `scan ${range} -> ${rows}`).status).toBe(status);
     const insert = "txn [[:w :a 1] [:w :b 2] [:w :c 3] [:w :d 4]]";
     expect(judge(insert, `txn [[:scan ${range} nil]] -> [[:scan ${range} ${rows}]]`).status).toBe(status);
+  });
+
+  test.each([
+    ["[:a :d 2]", "{:a 1 :b 2 :c 3}", "returned 3 rows, more than its limit of 2"],
+    ["[:a :c]", "[[:a 1] [:a 1] [:b 2]]", "returned key a twice"],
+    ["[:a :c]", "{:a 1 :b 2 :d 4}", "returned key d, which is outside its range"],
+  ])("scan %s returning %s is wrong because it %s, also in a transaction", (range, rows, reason) => {
+    expect(judge(...puts, `scan ${range} -> ${rows}`).because).toContain(reason);
+    const insert = "txn [[:w :a 1] [:w :b 2] [:w :c 3] [:w :d 4]]";
+    expect(judge(insert, `txn [[:scan ${range} nil]] -> [[:scan ${range} ${rows}]]`).because).toContain(reason);
   });
 
   test.each([
