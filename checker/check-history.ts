@@ -50,11 +50,11 @@ export class HistoryError extends Error {
   }
 }
 
-/** Reads text or bytes. Paired operations are taken as they are. @throws HistoryError */
-export function loadHistory(
-  given: string | Uint8Array | History | ReadHistory,
-  options: CheckOptions = {},
-): ReadHistory {
+/** The text or the bytes of a file, the objects that its lines would hold, or paired operations. */
+type GivenHistory = string | Uint8Array | Iterable<object> | History | ReadHistory;
+
+/** Reads text, bytes or a list of events. Paired operations are taken as they are. @throws HistoryError */
+export function loadHistory(given: GivenHistory, options: CheckOptions = {}): ReadHistory {
   if (typeof given === "string" || given instanceof Uint8Array) {
     const { map, mapRecord, model, workload: { name } = {} } = options;
     const workload = name === "list-append" || name === "rw-register" ? name : undefined;
@@ -62,10 +62,18 @@ export function loadHistory(
     if (!read.ok) throw new HistoryError(read.problems);
     return read;
   }
-  if ("history" in given) return given;
+  // Callers in JavaScript may pass anything.
+  if (typeof given !== "object" || given === null) throw refuseInput();
+  if (Symbol.iterator in given)
+    return loadHistory(Array.from(given, (event) => JSON.stringify(event)).join("\n"), options);
+  if ("ok" in given && "history" in given) return given;
+  if (!("operations" in given && "faults" in given)) throw refuseInput();
   const unread = { format: "json", transactions: null, hasRealTime: true, truncated: false } as const;
   return { ok: true, ...unread, history: given, notes: [], doubts: [], test: { startsEmpty: true } };
 }
+
+const refuseInput = (): HistoryError =>
+  new HistoryError([{ line: 0, message: "expected text, bytes, a list of events, or the result of pairEvents" }]);
 
 /** The operations that the options select, with their initial values. */
 export function selectOperations(history: History, options: CheckOptions): History {
@@ -98,10 +106,7 @@ function separateInit(history: History, { model }: CheckOptions): { initial: Ini
  * const { verdict } = checkHistory(readFileSync("history.jsonl"), { consistency: ["causal"] });
  * @throws HistoryError if the input is invalid, or if the verdict depends on the meaning of a field or an outcome
  */
-export function checkHistory(
-  given: string | Uint8Array | History | ReadHistory,
-  options: CheckOptions = {},
-): CheckedHistory {
+export function checkHistory(given: GivenHistory, options: CheckOptions = {}): CheckedHistory {
   const read = loadHistory(given, options);
   const workload = chooseWorkload(read, options);
   const { availability = read.test.availability, consistency } = options;

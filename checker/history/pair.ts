@@ -5,6 +5,8 @@
  * its process. `f` and `key` are repeated in completions for readability, and are checked here.
  */
 
+import { isCount } from "../base/json.js";
+import { formatList } from "../base/text.js";
 import type { FaultEvent, HistoryEvent, Json, OpEvent, RunEvent } from "./event.js";
 import { isOpEvent } from "./event.js";
 import { countClients, type History, isDump, type Operation } from "./operation.js";
@@ -26,7 +28,10 @@ export class Pairing {
 
   /** Adds the next event. If it is invalid, ignores it and returns the problem; otherwise null. */
   add(event: HistoryEvent): string | null {
-    this.#events++;
+    const incomplete = findMissingMember(event);
+    if (incomplete !== null) return incomplete;
+    if (event.index < this.#events) return `its index must be above ${this.#events - 1}, that of the event before it`;
+    this.#events = event.index + 1;
     if (isOpEvent(event)) return event.type === "invoke" ? this.#invoke(event) : this.#complete(event);
     if (event.phase === "run") this.#run.push(event);
     else this.#faults.push(event);
@@ -52,9 +57,9 @@ export class Pairing {
       process: event.process,
       ...(this.#clients !== null && { client: event.process % this.#clients }),
       f: event.f,
-      key: event.key,
+      key: event.key ?? null,
       type: "info",
-      value: event.value,
+      value: event.value ?? null,
       result: null,
       invoked: event.index,
       completed: null,
@@ -74,12 +79,13 @@ export class Pairing {
     if (open === undefined || open === "idle" || open === "retired") {
       return `process ${event.process} completes ${event.f} (${event.type}) without having invoked it`;
     }
-    if (open.f !== event.f || open.key !== event.key) {
-      return `process ${event.process} completes ${nameOf(event.f, event.key)} but had invoked ${nameOf(open.f, open.key)} at event ${open.invoked}`;
+    const key = event.key ?? null;
+    if (open.f !== event.f || open.key !== key) {
+      return `process ${event.process} completes ${nameOf(event.f, key)} but had invoked ${nameOf(open.f, open.key)} at event ${open.invoked}`;
     }
     // `add` handles invocations separately, so only the three completion types remain.
     open.type = event.type === "invoke" ? "info" : event.type;
-    open.result = event.value;
+    open.result = event.value ?? null;
     open.completed = event.index;
     open.completedTime = event.time;
     open.error = event.error ?? null;
@@ -90,17 +96,33 @@ export class Pairing {
   }
 }
 
+const TYPES: readonly string[] = ["invoke", "ok", "fail", "info"];
+
+/** Callers in JavaScript may pass events as a file has them. Only the reader of files can complete and convert those. */
+function findMissingMember(event: HistoryEvent): string | null {
+  const describe = (name: string, expected: string): string =>
+    `"${name}" must be ${expected} (checkHistory accepts a list of events as in a file, without pairEvents)`;
+  if (!isCount(event.index)) return describe("index", "the position of the event, from 0");
+  if (typeof event.time !== "number") return describe("time", "a number");
+  if (!TYPES.includes(event.type)) return describe("type", formatList(TYPES, "or"));
+  if (!isOpEvent(event)) return null;
+  if (typeof event.process !== "number") return describe("process", "a number");
+  return typeof (event.key ?? "") === "string" ? null : describe("key", "a text or null");
+}
+
 const nameOf = (f: string, key: Json): string => (key === null ? f : `${f} of ${JSON.stringify(key)}`);
 
 /**
  * Builds a history from events in memory, for example of a run or a test. Throws on the first invalid event, because
- * that is a bug of the caller.
+ * that is a bug of the caller. Each event needs a time and an index, which ascends. A missing key or value is null.
  */
 export function pairEvents(events: Iterable<HistoryEvent>): History {
   const pairing = new Pairing();
+  let position = 0;
   for (const event of events) {
     const problem = pairing.add(event);
-    if (problem !== null) throw new Error(`event ${event.index}: ${problem}`);
+    if (problem !== null) throw new Error(`event ${isCount(event.index) ? event.index : position}: ${problem}`);
+    position++;
   }
   return pairing.history();
 }
