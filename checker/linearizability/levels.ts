@@ -16,6 +16,10 @@ export interface SearchInput {
   readonly start: ArrayLike<number>;
   /** +Infinity if the outcome is unknown. */
   readonly end: ArrayLike<number>;
+  /** Like `end`, but for an operation of unknown outcome the event at which its client gave up, if it did. Absent: unknown. */
+  readonly recordedEnd?: ArrayLike<number>;
+  /** Whether an operation may also complete without an effect. Absent: none may. */
+  readonly isOptional?: (position: number) => boolean;
   /** For each class: no operation that completes after this index can observe its effect. Absent: unknown. */
   readonly seenUntil?: ArrayLike<number>;
   /** Absent: the search does not look ahead. */
@@ -31,7 +35,7 @@ export interface Level {
   /** Index of the completion. */
   readonly end: number;
   readonly isRead: boolean;
-  /** Bits of the operations invoked since the previous level: all of them, and those that are not reads. */
+  /** Bits of the operations invoked since the previous level: those that must take effect, and those that are not reads. */
   readonly newOwed: readonly number[];
   readonly newAvailable: readonly number[];
   readonly hasNew: boolean;
@@ -166,7 +170,7 @@ export class Levels {
     }
     const slot = this.#slots.free.pop() ?? 0;
     this.#slots.byPosition.set(position, slot);
-    setBit(newOwed, slot);
+    if (this.#input.isOptional?.(position) !== true) setBit(newOwed, slot);
     if (effect === "read") {
       this.#reads.push({ slot, cls });
       return;

@@ -98,10 +98,12 @@ export class ObjectKey extends KeyCheck {
 
   /** Operations that complete after `until` count as never completed. */
   protected createInput(operations = this.#kept, until = Number.POSITIVE_INFINITY): SearchInput {
+    const cutOff = (end: number | null): number => (end === null || end > until ? Number.POSITIVE_INFINITY : end);
     return {
       automaton: this.#isText ? new TextAutomaton(operations) : new ModelAutomaton(this.#model, operations),
       start: operations.map((op) => op.invoked),
-      end: operations.map(endOf).map((end) => (end > until ? Number.POSITIVE_INFINITY : end)),
+      end: operations.map(endOf).map(cutOff),
+      recordedEnd: operations.map(({ completed }) => cutOff(completed)),
       pruner: this.#isText ? new KvPruner(operations) : null,
     };
   }

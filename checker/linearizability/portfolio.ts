@@ -4,6 +4,8 @@
  * - `search.ts` lets them take effect late, and merges more states. It starts first for registers.
  * - If operations have an unknown outcome, `search.ts` again, with these taking effect any number of times. That accepts
  *   more histories, so only its "invalid" counts, but it has much less to remember.
+ * - And once more, with these taking effect before their clients gave up, or never, as most of them do. That accepts fewer
+ *   histories, so only its "valid" counts. The others keep trying every subset of the operations that never took effect.
  */
 
 import { RegisterAutomaton } from "./automaton.js";
@@ -13,8 +15,8 @@ import { type Answer, Search, type Searcher } from "./search.js";
 
 interface Member {
   readonly create: () => Searcher;
-  /** Whether its "valid" counts. */
-  readonly isExact: boolean;
+  /** Which of its answers count. */
+  readonly proves: "valid" | "invalid" | "both";
   /** It waits until the others have used about this many steps. Then steps are distributed in proportion to `share`. */
   readonly delay: number;
   readonly share: number;
@@ -40,18 +42,20 @@ export class Portfolio {
     const late = (unlimited: boolean) => () => new Search(input, { unlimited, levels: (shared ??= new Levels(input)) });
     const headStart = HEAD_START * input.start.length;
     const [earlyDelay, lateDelay] = input.automaton instanceof RegisterAutomaton ? [headStart, 0] : [0, headStart];
+    const timely = forbidLateEffects(input);
     this.#members = [
-      { create: late(false), isExact: true, delay: lateDelay, share: 1 },
+      { create: late(false), proves: "both", delay: lateDelay, share: 1 },
       ...(Array.from(input.end).includes(Number.POSITIVE_INFINITY)
-        ? [{ create: late(true), isExact: false, delay: lateDelay, share: 1 }]
+        ? [{ create: late(true), proves: "invalid", delay: lateDelay, share: 1 } as const]
         : []),
-      { create: () => new Backtracking(input), isExact: true, delay: earlyDelay, share: 2 },
+      { create: () => new Backtracking(input), proves: "both", delay: earlyDelay, share: 2 },
+      ...(timely === null ? [] : [{ create: () => new Search(timely), proves: "valid", delay: 0, share: 1 } as const]),
     ];
   }
 
   /** Whether all exact searches ran out of memory. */
   get exhausted(): boolean {
-    return !this.#members.some(({ isExact }) => isExact);
+    return !this.#members.some(({ proves }) => proves === "both");
   }
 
   /** Continues until the answer is known or about `stepsMax` further steps are used. @throws ModelError */
@@ -64,14 +68,26 @@ export class Portfolio {
       const search = (member.search ??= member.create());
       const answer = search.run(Math.min(TURN_STEPS, until - this.steps, 100 + before));
       this.steps += search.steps - before;
-      if (member.isExact) this.reached = Math.max(this.reached, search.reached);
-      if (answer === "invalid") {
+      if (member.proves !== "invalid") this.reached = Math.max(this.reached, search.reached);
+      if (member.proves === "both" || member.proves === answer) this.answer = answer;
+      if (this.answer === "invalid") {
         this.stuck = { position: search.stuckAt, state: this.#input.automaton.stateOf(search.stuckState) };
       }
-      if (answer === "invalid" || member.isExact) this.answer = answer;
       if (answer !== "unknown" || search.exhausted) this.#members = this.#members.filter((one) => one !== member);
     }
     this.#input.automaton.verify?.();
     return this.answer;
   }
+}
+
+/**
+ * The same operations, of which those with an unknown outcome take effect before their clients gave up, or never. Any order of
+ * them is also an order of `input`. null if that changes nothing.
+ */
+export function forbidLateEffects(input: SearchInput): SearchInput | null {
+  const { end, recordedEnd = end } = input;
+  const isOptional = (position: number): boolean => recordedEnd[position] !== end[position];
+  return Array.from(end).some((_, position) => isOptional(position))
+    ? { ...input, end: recordedEnd, isOptional }
+    : null;
 }

@@ -1,11 +1,18 @@
 import { expect, test } from "vitest";
+import { loadHistory } from "../../../checker/check-history.js";
+import { checkLinearizable } from "../../../checker/check-linearizable.js";
+import { copyOperation, type Operation } from "../../../checker/history/operation.js";
 import { columnsFrom } from "../../../checker/history/operation-columns.js";
 import { ModelAutomaton } from "../../../checker/linearizability/automaton.js";
 import { Backtracking } from "../../../checker/linearizability/backtracking.js";
 import { mergeResults } from "../../../checker/linearizability/merge.js";
+import { forbidLateEffects } from "../../../checker/linearizability/portfolio.js";
 import { registersIn } from "../../../checker/linearizability/register-history.js";
 import { Search } from "../../../checker/linearizability/search.js";
+import { INCONSISTENT } from "../../../checker/model/model.js";
 import { casRegister } from "../../../checker/model/register.js";
+import { defineModel } from "../../../checker/model/user.js";
+import { events, inTurn } from "../history/in-turn.js";
 import { bruteForce, drawsOf, operationsOf, randomEvents, type Shape } from "./random.js";
 import { rounds } from "../../rounds.js";
 
@@ -17,7 +24,8 @@ const inputOf = (draw: () => number, round: number) => {
   const [history] = registersIn(columnsFrom(operations));
   if (history === undefined) return null;
   const automaton = new ModelAutomaton(casRegister, history.operations);
-  return { operations, input: { automaton, start: history.start, end: history.end } };
+  const recordedEnd = history.operations.map(({ completed }) => completed ?? Number.POSITIVE_INFINITY);
+  return { operations, input: { automaton, start: history.start, end: history.end, recordedEnd } };
 };
 
 test("each search alone, without hints and without the fast check, agrees with the definition", () => {
@@ -44,6 +52,46 @@ test("allowing crashed operations to take effect repeatedly never makes a legal 
     expect(bruteForce(sample.operations), `seed ${SEED}, round ${round}`).toBe(false);
   }
   expect(decided).toBeGreaterThan(rounds(400));
+});
+
+test("without late effects, a search finds an order exactly if each timeout can count as a success or a failure", () => {
+  const hasTimelyOrder = (operations: readonly Operation[]): boolean => {
+    const at = operations.findIndex(({ f, type, completed }) => f !== "read" && type === "info" && completed !== null);
+    if (at === -1) return bruteForce(operations);
+    return (["ok", "fail"] as const).some((type) =>
+      hasTimelyOrder(operations.with(at, copyOperation(operations[at]!, { type }))),
+    );
+  };
+  const draw = drawsOf(SEED);
+  const counts = { timely: 0, late: 0, invalid: 0 };
+  for (let round = 0; round < rounds(8000); round++) {
+    const sample = inputOf(draw, round);
+    const timely = sample && forbidLateEffects(sample.input);
+    if (sample === null || timely === null) continue;
+    const isFound = new Search(timely).run(1e6) === "valid";
+    const isLegal = bruteForce(sample.operations);
+    counts[isFound ? "timely" : isLegal ? "late" : "invalid"]++;
+    expect(isFound, `seed ${SEED}, round ${round}`).toBe(isLegal && hasTimelyOrder(sample.operations));
+  }
+  expect(Math.min(...Object.values(counts))).toBeGreaterThan(rounds(20));
+});
+
+test("timeouts that never took effect do not keep a user's model from passing, and one may still take effect late", () => {
+  const model = defineModel<number>({
+    name: "sum",
+    init: 0,
+    step: (sum, { f, value, result }) => (f === "grow" ? sum + Number(value) : result === sum ? sum : INCONSISTENT),
+  });
+  const check = (timeouts: number, seen: number) => {
+    const lost = Array.from({ length: timeouts }, (_, i) =>
+      events(`${i + 2} invoke grow ${2 ** (i + 2)}`, `${i + 2} info grow nil`),
+    );
+    // The first look sees only the later one of two concurrent updates.
+    const race = [events("1 invoke grow 1"), inTurn("grow 2", "look nil -> 2"), events("1 ok grow 1")];
+    const { history } = loadHistory([...lost, ...race, inTurn(`look nil -> ${seen}`)].join("\n"), { model });
+    return checkLinearizable(history, { model, stepsMax: 100_000 }).status;
+  };
+  expect([check(30, 3), check(5, 3 + 8), check(5, 2)]).toEqual(["valid", "valid", "invalid"]);
 });
 
 test("a search that stopped at its budget can continue, and reaches the same verdict", () => {
