@@ -21,7 +21,7 @@ import { type Committed, restrict, withoutMissedRows } from "./isolation/committ
 import { decide, decideAll, type Decision } from "./isolation/decide.js";
 import { derive } from "./isolation/derivation.js";
 import { type Certificate, emptyDetails, type IsolationDetails, type LostAppends } from "./isolation/details.js";
-import { txnsOf } from "./isolation/finding.js";
+import { txnsOf } from "./isolation/inferred-anomaly.js";
 import { countLostAppends } from "./isolation/lost-appends.js";
 import {
   implies,

@@ -5,7 +5,7 @@ import type { Json } from "../history/event.js";
 import type { ExplainedAnomaly } from "../isolation/details.js";
 import { findStep, MISSED, mopValue, type TxnHistory, txnValue } from "../history/transaction-columns.js";
 import { findImpossibleRows, parseRows } from "../model/predicate.js";
-import { type Finding, INITIAL, txnsOf } from "../isolation/finding.js";
+import { type InferredAnomaly, INITIAL, txnsOf } from "../isolation/inferred-anomaly.js";
 import type { Writers } from "../isolation/writers.js";
 import { TransactionNames, formatKey, formatElement, formatPredicate } from "./transaction-names.js";
 import { AnomalyEdges } from "./evidence.js";
@@ -14,7 +14,7 @@ export const explainAnomaly = (
   history: TxnHistory,
   writers: Writers,
   type: string,
-  finding: Finding,
+  finding: InferredAnomaly,
 ): ExplainedAnomaly => {
   const cast = new TransactionNames(history);
   const evidence = new AnomalyEdges(history, writers, cast);
@@ -32,7 +32,11 @@ export const explainAnomaly = (
   return { type, because, transactions, edges, omitted };
 };
 
-const edgesBeforeSentence = (evidence: AnomalyEdges, type: string, finding: Finding): ExplainedAnomaly["edges"] => {
+const edgesBeforeSentence = (
+  evidence: AnomalyEdges,
+  type: string,
+  finding: InferredAnomaly,
+): ExplainedAnomaly["edges"] => {
   if (finding.kind === "internal") return evidence.internal(finding);
   if (finding.kind === "dirty-update") return evidence.dirtyUpdate(finding);
   if (finding.kind === "disagreement") return evidence.disagreement(finding);
@@ -43,7 +47,7 @@ const edgesBeforeSentence = (evidence: AnomalyEdges, type: string, finding: Find
 /** Maximum number of transactions in the details; further ones are counted. */
 const TXNS_MAX = 6;
 
-type Case<Is extends Finding["kind"]> = Extract<Finding, { readonly kind: Is }>;
+type Case<Is extends InferredAnomaly["kind"]> = Extract<InferredAnomaly, { readonly kind: Is }>;
 
 class Sentences {
   readonly #history: TxnHistory;
@@ -58,7 +62,7 @@ class Sentences {
     this.#list = history.workload === "list-append";
   }
 
-  of(type: string, finding: Finding): string {
+  of(type: string, finding: InferredAnomaly): string {
     if (finding.kind === "bad-read") return this.#badRead(type, finding);
     if (finding.kind === "odd-element") return this.#oddElement(type, finding);
     if (finding.kind === "internal") return this.#internal(finding);

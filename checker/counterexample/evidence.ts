@@ -3,13 +3,13 @@
 import type { Json } from "../history/event.js";
 import type { ShownEdge } from "../isolation/details.js";
 import { findStep, FAIL, mopValue, NOTHING, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
-import type { Finding } from "../isolation/finding.js";
+import type { InferredAnomaly } from "../isolation/inferred-anomaly.js";
 import type { Writers } from "../isolation/writers.js";
 import { lastRead } from "../isolation/version-lists.js";
 import { type TransactionNames, formatKey, formatElement } from "./transaction-names.js";
 import { isArray } from "../base/json.js";
 
-type Case<Is extends Finding["kind"]> = Extract<Finding, { readonly kind: Is }>;
+type Case<Is extends InferredAnomaly["kind"]> = Extract<InferredAnomaly, { readonly kind: Is }>;
 
 /** The micro-operation that wrote a value; `mop` is -1 if the write is unknown. */
 interface Origin {

@@ -3,7 +3,7 @@
 import type { ExplainedAnomaly } from "../isolation/details.js";
 import type { TxnHistory } from "../history/transaction-columns.js";
 import { CYCLE_TYPES } from "../graph/cycle.js";
-import { type Findings, txnsOf } from "../isolation/finding.js";
+import { type InferredAnomalies, txnsOf } from "../isolation/inferred-anomaly.js";
 import type { Writers } from "../isolation/writers.js";
 import { explainAnomaly } from "./anomaly.js";
 
@@ -41,7 +41,7 @@ export interface Candidate {
 export const candidatesOf = (
   history: TxnHistory,
   writers: Writers,
-  findings: Findings,
+  findings: InferredAnomalies,
   types: readonly string[],
 ): readonly Candidate[] =>
   types.flatMap((type) =>

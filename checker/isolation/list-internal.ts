@@ -4,7 +4,7 @@
  */
 
 import { EMPTY_LIST, listRead, NOTHING, OK, READ, type TxnHistory } from "../history/transaction-columns.js";
-import type { Finding, Findings } from "./finding.js";
+import type { InferredAnomaly, InferredAnomalies } from "./inferred-anomaly.js";
 import type { VersionLists } from "./version-lists.js";
 import type { MopIndex, Writers } from "./writers.js";
 
@@ -13,7 +13,7 @@ export const checkListInternal = (
   history: TxnHistory,
   { mops }: Writers,
   versions: VersionLists,
-  findings: Findings,
+  findings: InferredAnomalies,
 ): void => {
   const { txnType, mopKind, mopKey, mopTarget } = history;
   const { revisits, txnOf, before } = mops;
@@ -54,7 +54,7 @@ const isExpected = (history: TxnHistory, { before }: MopIndex, mop: number): boo
   return true;
 };
 
-const describeInternal = (history: TxnHistory, { before, txnOf }: MopIndex, mop: number): Finding => {
+const describeInternal = (history: TxnHistory, { before, txnOf }: MopIndex, mop: number): InferredAnomaly => {
   const { mopKind, mopTarget } = history;
   const appended: number[] = [];
   let read = before[mop]!;

@@ -5,7 +5,7 @@
 
 import { countBelow } from "../base/lists.js";
 import { OK, FAIL, type TxnHistory } from "../history/transaction-columns.js";
-import { type Finding, type Findings, INITIAL } from "./finding.js";
+import { type InferredAnomaly, type InferredAnomalies, INITIAL } from "./inferred-anomaly.js";
 import { agreedLength, lastRead, type VersionLists } from "./version-lists.js";
 import type { Writers } from "./writers.js";
 
@@ -22,7 +22,7 @@ export const checkListReads = (
   history: TxnHistory,
   writers: Writers,
   versions: VersionLists,
-  findings: Findings,
+  findings: InferredAnomalies,
 ): void => {
   const { lists, txnType, mopTarget, mopLength } = history;
   const { writer, failed, overwriter } = writers;
@@ -31,7 +31,7 @@ export const checkListReads = (
   const report = (txn: number, mop: number, { aborted, unwritten, repeated, skipping }: InvalidElements): void => {
     const length = mopLength[mop]!;
     const first = (positions: readonly number[]): number => lists[mopTarget[mop]!]![positions[0]!]!;
-    const odd = (positions: readonly number[]): Finding => ({
+    const odd = (positions: readonly number[]): InferredAnomaly => ({
       kind: "odd-element",
       txn,
       mop,
@@ -88,7 +88,12 @@ const findInvalidElements = (
 };
 
 /** Lists of one key must be prefixes of each other. Reports one finding per key where they are not. */
-const checkAgreement = (history: TxnHistory, writers: Writers, versions: VersionLists, findings: Findings): void => {
+const checkAgreement = (
+  history: TxnHistory,
+  writers: Writers,
+  versions: VersionLists,
+  findings: InferredAnomalies,
+): void => {
   const { lists, listKey } = history;
   const ofKey = new Map<number, number[]>();
   const first = new Int32Array(history.keys).fill(-1);

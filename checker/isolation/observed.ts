@@ -1,7 +1,7 @@
 /** Anomalies that single reads prove, and the committed transactions of a history. */
 
 import { type Committed, committedTransactions } from "./committed.js";
-import { Findings } from "./finding.js";
+import { InferredAnomalies } from "./inferred-anomaly.js";
 import { checkListInternal } from "./list-internal.js";
 import { checkListReads } from "./list-reads.js";
 import { withoutOwnWrites } from "./own-writes.js";
@@ -13,15 +13,15 @@ import { versionLists } from "./version-lists.js";
 import { type Writers, writersOf } from "./writers.js";
 
 export interface Observed {
-  readonly findings: Findings;
+  readonly findings: InferredAnomalies;
   readonly writers: Writers;
   /** Those internal anomalies in which a transaction did not see its own write. */
-  readonly missedOwnWrites: Findings;
+  readonly missedOwnWrites: InferredAnomalies;
   readonly committed: Committed;
 }
 
 export const observe = ({ history, sources }: Separated): Observed => {
-  const findings = new Findings();
+  const findings = new InferredAnomalies();
   const writers = writersOf(history);
   const { history: others, missed } = withoutOwnWrites(history, writers);
   if (history.workload === "rw-register") {

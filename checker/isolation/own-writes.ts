@@ -3,14 +3,14 @@
  */
 
 import { OK, READ, type TxnHistory } from "../history/transaction-columns.js";
-import { Findings } from "./finding.js";
+import { InferredAnomalies } from "./inferred-anomaly.js";
 import type { Writers } from "./writers.js";
 
 export interface WithoutOwnWrites {
   /** The same history. Reads of lists do not contain what the reader appended itself before. */
   readonly history: TxnHistory;
   /** Reads that did not return the transaction's own latest write of the key. At most one per transaction. */
-  readonly missed: Findings;
+  readonly missed: InferredAnomalies;
 }
 
 export const withoutOwnWrites = (history: TxnHistory, { mops }: Writers): WithoutOwnWrites => {
@@ -18,7 +18,7 @@ export const withoutOwnWrites = (history: TxnHistory, { mops }: Writers): Withou
   const { revisits, txnOf, before } = mops;
   const isList = history.workload === "list-append";
   const mopLength = isList ? history.mopLength.slice() : history.mopLength;
-  const missed = new Findings();
+  const missed = new InferredAnomalies();
   let reported = -1;
   // For the current transaction: its latest write of each key and, for lists, the previous own element of each element.
   const latest = new Int32Array(keys);

@@ -9,7 +9,7 @@
 import { Ints } from "../history/growable.js";
 import { MISSED, NOTHING, OK, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
 import { indexRows, nameKey, type Predicate } from "../model/predicate.js";
-import type { Findings } from "./finding.js";
+import type { InferredAnomalies } from "./inferred-anomaly.js";
 
 /** Whether the predicate of a read selects a version of a key: an element, or NOTHING for the initial one. */
 export const selectsVersion = (history: TxnHistory, predicate: number, key: number, element: number): boolean =>
@@ -72,7 +72,7 @@ function findCandidates(history: TxnHistory): ReadonlyMap<number, readonly numbe
 }
 
 /** Finds rows that a read returned twice or although they do not match, and missed rows that matched all the time. */
-export function checkRows(history: TxnHistory, findings: Findings): void {
+export function checkRows(history: TxnHistory, findings: InferredAnomalies): void {
   const { txns, txnType, mopStart, mopCount, mopKey, mopTarget, mopLength, predicates } = history;
   for (let txn = 0; predicates.size > 0 && txn < txns; txn++) {
     for (let step = mopStart[txn]!; txnType[txn] === OK && step < mopStart[txn]! + mopCount[txn]!; step++) {

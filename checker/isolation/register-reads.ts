@@ -4,10 +4,10 @@
  */
 
 import { MISSED, NOTHING, OK, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
-import type { Findings } from "./finding.js";
+import type { InferredAnomalies } from "./inferred-anomaly.js";
 import type { Writers } from "./writers.js";
 
-export const checkRegisterReads = (history: TxnHistory, writers: Writers, findings: Findings): void => {
+export const checkRegisterReads = (history: TxnHistory, writers: Writers, findings: InferredAnomalies): void => {
   const { txnType, mopTarget } = history;
   const { writer, failed, overwriter } = writers;
   const { reads, txnOf } = writers.mops;
@@ -32,7 +32,7 @@ export const checkRegisterReads = (history: TxnHistory, writers: Writers, findin
 const checkInternal = (
   { txnType, mopKind, mopTarget, mopLength }: TxnHistory,
   { mops }: Writers,
-  findings: Findings,
+  findings: InferredAnomalies,
 ): void => {
   const { revisits, txnOf, before } = mops;
   let reported = -1;
@@ -49,7 +49,12 @@ const checkInternal = (
 };
 
 /** Reads of a value that the transaction writes later. At most one finding per transaction. */
-const checkFuture = (history: TxnHistory, { mops }: Writers, reads: readonly number[], findings: Findings): void => {
+const checkFuture = (
+  history: TxnHistory,
+  { mops }: Writers,
+  reads: readonly number[],
+  findings: InferredAnomalies,
+): void => {
   const { mopStart, mopCount, mopKind, mopTarget } = history;
   let reported = -1;
   for (const mop of reads) {

@@ -4,7 +4,7 @@
  */
 
 import { FAIL, INFO, listRead, NOTHING, OK, READ, WRITE, type TxnHistory } from "../history/transaction-columns.js";
-import { type Findings, INITIAL } from "./finding.js";
+import { type InferredAnomalies, INITIAL } from "./inferred-anomaly.js";
 import { lastRead, type VersionLists } from "./version-lists.js";
 import type { Writers } from "./writers.js";
 
@@ -13,7 +13,7 @@ export const checkDirtyUpdates = (
   history: TxnHistory,
   writers: Writers,
   versions: VersionLists,
-  findings: Findings,
+  findings: InferredAnomalies,
 ): void => {
   versions.order.forEach((order, key) => {
     if (!order.some((element) => writers.failed[element]! >= 0)) return;
@@ -56,7 +56,7 @@ export const checkDirtyUpdates = (
 export const checkLostUpdates = (
   history: TxnHistory,
   { mops }: Writers,
-  findings: Findings,
+  findings: InferredAnomalies,
   ambiguous?: ReadonlyMap<number, unknown>,
 ): void => {
   const { txnType, mopKind, mopKey, elements } = history;

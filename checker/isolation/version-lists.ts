@@ -6,7 +6,7 @@
  */
 
 import { FAIL, type TxnHistory } from "../history/transaction-columns.js";
-import { INITIAL } from "./finding.js";
+import { INITIAL } from "./inferred-anomaly.js";
 import type { Writers } from "./writers.js";
 
 export interface VersionLists {

@@ -125,7 +125,7 @@ const compareStates = (
   const hasRegisters = written?.registers.some(({ key }) => key !== null && written.isKnown(key)) === true;
   const lost =
     canLose && written !== null ? findLostWrites(final.states, written, { replicas, isWeak: options.isWeak }) : [];
-  const findings: Findings = {
+  const comparison: Comparison = {
     quiet,
     final,
     waitedMs,
@@ -144,7 +144,7 @@ const compareStates = (
           ),
     agreement: findAgreement(quiet, replicas),
   };
-  const bad = (differing.length > 0 && settled) || findings.phantoms.length > 0;
+  const bad = (differing.length > 0 && settled) || comparison.phantoms.length > 0;
   const open = !canLose || differing.length > 0 || (wait?.skipped.length ?? 0) > 0;
   const status: Validity = bad ? "invalid" : open ? "unknown" : "valid";
   return {
@@ -152,12 +152,12 @@ const compareStates = (
     status,
     because:
       status === "valid"
-        ? describeAgreement(findings)
+        ? describeAgreement(comparison)
         : status === "invalid"
-          ? describeViolation(findings)
-          : describeUnknown(findings),
-    witness: status === "invalid" ? collectWitness(findings) : [],
-    details: detailsOf(findings),
+          ? describeViolation(comparison)
+          : describeUnknown(comparison),
+    witness: status === "invalid" ? collectWitness(comparison) : [],
+    details: detailsOf(comparison),
   };
 };
 
@@ -190,7 +190,7 @@ interface Final {
   readonly disagreements: readonly Disagreement[];
 }
 
-interface Findings {
+interface Comparison {
   readonly quiet: DumpRounds;
   readonly final: Final;
   readonly waitedMs: number;
@@ -244,7 +244,10 @@ const tableRow = (key: string, states: readonly Dump[]): Disagreement => ({
 });
 
 /** Finds the first round from which on the latest dumps of all replicas stay equal. */
-const findAgreement = ({ nodes, rounds, disturbance }: DumpRounds, replicas = nodes.length): Findings["agreement"] => {
+const findAgreement = (
+  { nodes, rounds, disturbance }: DumpRounds,
+  replicas = nodes.length,
+): Comparison["agreement"] => {
   const latest = new Map<string, Dump>();
   let since: number | null = null;
   let differedForMs = 0;
@@ -295,7 +298,7 @@ const detailsOf = ({
   phantoms,
   agreement,
   wait,
-}: Findings): ConvergenceDetails => ({
+}: Comparison): ConvergenceDetails => ({
   ...(wait !== null && { at: wait.index, source: wait.source }),
   agreed: agreement.agreed,
   timeToAgreeMs: agreement.afterMs,
@@ -315,13 +318,13 @@ const detailsOf = ({
   finalState: final.keys.slice(0, FINAL_KEYS_MAX).map((key) => tableRow(key, final.states)),
 });
 
-const collectWitness = ({ final, phantoms, settled }: Findings): number[] =>
+const collectWitness = ({ final, phantoms, settled }: Comparison): number[] =>
   eventsOf([
     ...(settled && final.disagreements.length > 0 ? final.states.map(({ op }) => op) : []),
     ...phantoms.slice(0, FINDINGS_MAX).map(({ dump }) => dump),
   ]);
 
-const describeAgreement = ({ final, agreement, wait }: Findings): string => {
+const describeAgreement = ({ final, agreement, wait }: Comparison): string => {
   const { states, keys } = final;
   const all = wait?.source === "reads" ? `Reads at all ${states.length} nodes` : `All ${states.length} replicas`;
   const agree = states.length === 1 ? "The only replica was read" : `${all} agree`;
@@ -329,7 +332,7 @@ const describeAgreement = ({ final, agreement, wait }: Findings): string => {
   return `${agree} on ${formatCount(keys.length, "key")}, ${afterMs.toFixed(0)} ms after the last fault and write.`;
 };
 
-const describeUnknown = ({ quiet, final, waitedMs, wait, excuse }: Findings): string => {
+const describeUnknown = ({ quiet, final, waitedMs, wait, excuse }: Comparison): string => {
   if (quiet.dumps.length === 0) return "The state of no replica could be read, so convergence cannot be checked.";
   if (quiet.rounds.length === 0) return "No replica state was recorded after the last fault and write.";
   const differ = final.disagreements.length > 0 ? `${describeDisagreement(final)}, but ` : "";
@@ -353,7 +356,7 @@ const describeUnknown = ({ quiet, final, waitedMs, wait, excuse }: Findings): st
 const ALLOW_MORE = 'to allow more, expect "converges within 2m".';
 const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
-const describeViolation = ({ final, waitedMs, settled, wait, phantoms }: Findings): string => {
+const describeViolation = ({ final, waitedMs, settled, wait, phantoms }: Comparison): string => {
   const sentences: string[] = [];
   if (settled && final.disagreements.length > 0) {
     sentences.push(`${describeDisagreement(final)}, ${waitedMs.toFixed(0)} ms after the last fault and write.`);

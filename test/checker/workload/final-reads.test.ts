@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { checkHistory } from "../../../checker/check-history.js";
-import { formatFindings } from "../../../src/report/finding.js";
+import { formatFindings } from "../../../src/report/diagnosis-text.js";
 import { diagnose } from "../../../src/report/violations.js";
 import { events, inTurn } from "../history/in-turn.js";
 

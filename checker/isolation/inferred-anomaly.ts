@@ -1,9 +1,9 @@
-/** Findings of the inference, by transaction and element numbers. `../counterexample` describes them. */
+/** What the inference finds, by transaction and element numbers. `../counterexample` describes them. */
 
 /** A version of a key: an element, or the initial state. */
 export const INITIAL = -1;
 
-export type Finding =
+export type InferredAnomaly =
   /** `txn` read (in `mop`) a value that `writer` aborted, or overwrote itself. */
   | {
       readonly kind: "bad-read";
@@ -45,7 +45,7 @@ export type Finding =
   | { readonly kind: "exists"; readonly model: string; readonly txns: readonly number[]; readonly size: number };
 
 /** All transactions of the finding. */
-export const txnsOf = (finding: Finding): readonly number[] => {
+export const txnsOf = (finding: InferredAnomaly): readonly number[] => {
   if (finding.kind === "bad-read") return [finding.txn, finding.writer];
   return "txns" in finding ? finding.txns : [finding.txn];
 };
@@ -53,16 +53,16 @@ export const txnsOf = (finding: Finding): readonly number[] => {
 const SAMPLES_MAX = 32;
 
 /** Counts the findings of each type and keeps some of them. */
-export class Findings {
+export class InferredAnomalies {
   readonly counts = new Map<string, number>();
-  readonly samples = new Map<string, Finding[]>();
+  readonly samples = new Map<string, InferredAnomaly[]>();
 
-  add(type: string, finding: Finding): void {
+  add(type: string, finding: InferredAnomaly): void {
     this.addMany(type, 1, () => finding);
   }
 
   /** Adds `count` findings of one type. At most one of them is created and kept. */
-  addMany(type: string, count: number, sample: () => Finding): void {
+  addMany(type: string, count: number, sample: () => InferredAnomaly): void {
     if (count === 0) return;
     this.counts.set(type, (this.counts.get(type) ?? 0) + count);
     const samples = this.samples.get(type);
