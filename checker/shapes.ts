@@ -16,6 +16,8 @@ export interface Shape {
   readonly first?: Json;
   /** What is put before a key, and a text that a careless store confuses with that. */
   readonly pads?: readonly [string, string];
+  /** Whether the pads are put after the key instead. Default: no. */
+  readonly isPaddedAtEnd?: boolean;
   /** The share of its keys that get the shape. Default: all. */
   readonly share?: number;
 }
@@ -32,6 +34,7 @@ export const SHAPES = {
   "values with quotes": { value: (n) => `"a" 'b' \\c${n}` },
   "values with separators": { value: (n) => ` a,b;c:d|e=f&g+h%20\t<${n}> ` },
   "Unicode values": { value: (n) => `ü€鍵😀${n}` },
+  "values with NUL": { value: (n) => `a\0b${n}` },
   "digits as text": { value: (n) => `00${n}` },
   "integers beyond 32 bits": { value: (n) => 2 ** 40 + n },
   zero: { first: 0 },
@@ -44,6 +47,9 @@ export const SHAPES = {
   "keys with punctuation": { pads: ["a b:c.d?e#f%g&h+i=j,", "a_b_c_d_e_f_g_h_i_j_"] },
   "keys with slashes": { pads: ["a/b/", "a_b_"] },
   "Unicode keys": { pads: ["aü鍵", "aö錠"] },
+  "keys with combining accents": { pads: ["ae\u0301", "a\u00e9"] },
+  "keys with percent-encoding": { pads: ["a%41", "aA"] },
+  "keys that end in a space": { pads: [" ", ""], isPaddedAtEnd: true },
 } as const satisfies { readonly [name: string]: Shape };
 
 /** The name of a shape of keys or values. */

@@ -44,9 +44,9 @@ export class Encoding {
 
   /** Keys that are cut collide, because they differ only at the end. There they look like any other, for searches in logs. */
   encodeKey(key: string): string {
-    const pad = this.#find(key)?.shape.pads?.[0];
+    const { pads: [pad] = [], isPaddedAtEnd = false } = this.#find(key)?.shape ?? {};
     if (pad === undefined) return this.prefix + key;
-    const name = this.prefix + pad + this.prefix + key;
+    const name = isPaddedAtEnd ? this.prefix + key + pad : this.prefix + pad + this.prefix + key;
     this.#padded.set(name, key);
     return name;
   }

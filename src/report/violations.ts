@@ -392,7 +392,8 @@ function describeAlias(key: string | null, picture: Picture, history: History, p
   const name = key ?? (edge === undefined ? null : formatKey(edge.key));
   if (prefix === undefined || name === null) return "";
   const shape = findShape(name, readRunRecord(history)?.shapes ?? []);
-  const { pads }: Shape = shape === null ? {} : SHAPES[shape];
+  const { pads, isPaddedAtEnd = false }: Shape = shape === null ? {} : SHAPES[shape];
+  if (isPaddedAtEnd) return `The database's name for key ${name} is "${prefix}${name}${pads![0]}".`;
   return `The database's name for key ${name} is ${pads === undefined ? "" : "…"}${prefix}${name}.`;
 }
 

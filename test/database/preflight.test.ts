@@ -445,6 +445,10 @@ test.each<[string, Follower]>([
   ["integers beyond 32 bits", keepTexts((text) => (/^[1-9]\d*$/.test(text) ? String(Number(text) | 0) : text))],
   ["long keys", keepTexts(undefined, (key) => key.slice(0, 64))],
   ["keys with punctuation", keepTexts(undefined, (key) => key.split("?")[0]!)],
+  ["values with NUL", keepTexts((text) => text.split("\0")[0]!)],
+  ["keys with combining accents", keepTexts(undefined, (key) => key.normalize("NFC"))],
+  ["keys with percent-encoding", keepTexts(undefined, (key) => key.replaceAll("%41", "A"))],
+  ["keys that end in a space", keepTexts(undefined, (key) => key.trim())],
   [
     "empty text",
     (data, request) =>

@@ -130,11 +130,15 @@ function findObstacle(shape: Shape, { templates, missing }: TriedStore): string 
 /** Sends every request with this shape. Null: all is well. */
 async function tryShape(shape: Shape, id: string, store: TriedStore & Access): Promise<Problem | null> {
   const { templates, operations } = store;
-  const { pads } = shape;
+  const { pads, isPaddedAtEnd = false } = shape;
+  const pad = (name: string, text: string): string => (isPaddedAtEnd ? name + text : text + name);
   const entries: readonly (readonly [string, Json])[] =
     pads === undefined
       ? [[store.keyPrefix + id, sampleOf(shape)]]
-      : [`${pads[0]}0`, `${pads[0]}1`, `${pads[1]}0`].map((name, i) => [store.keyPrefix + id + name, 731_001 + i]);
+      : [pad("0", pads[0]), pad("1", pads[0]), pad("0", pads[1])].map((name, i) => [
+          store.keyPrefix + id + name,
+          731_001 + i,
+        ]);
   const [key, value] = entries[0]!;
   const refuse = (f: string, attempt: Attempt): Problem => untested(`the ${f} failed: ${describeFailure(attempt)}`);
   for (const [name, held] of entries) {
