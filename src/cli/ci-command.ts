@@ -31,7 +31,7 @@ interface Flags {
   readonly runs: string;
   readonly retries?: string;
   readonly shard?: string;
-  readonly bail?: string | true;
+  readonly failFast?: boolean;
   readonly list?: boolean;
   readonly junit?: string;
   readonly json?: boolean;
@@ -47,7 +47,7 @@ export function ciCommand(): Command {
     .option("--runs <n>", "run every test n times", "1")
     .option("--retries <n>", "repeat a test after an unknown verdict or a missed limit (default: as in the suite)")
     .option("--shard <i/n>", "run part i of n, such as 1/3, to spread a suite over machines")
-    .option("--bail [n]", "skip the remaining tests after n failures (default: 1)")
+    .option("--fail-fast", "stop at the first violation, and skip the remaining tests")
     .option("--list", "list the tests and their trials, and run nothing")
     .option("--seed <n>", "seed for tests without one of their own, or of the only selected test")
     .option("--junit <file>", "write the results as JUnit XML")
@@ -62,7 +62,7 @@ Examples:
   kvtest ci
   kvtest ci kvtest.config.yaml --junit kvtest.xml
   kvtest ci --only "all nodes killed" --json
-  kvtest ci --shard 1/3 --bail
+  kvtest ci --shard 1/3 --fail-fast
 
 In GitHub Actions, failures become annotations and the results a job summary.
 Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
@@ -87,7 +87,7 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
   const suite = await loadSuite(given, seed);
   requireNoInput(flags.junit);
   const { file } = suite;
-  const { repeat, shard, bail } = parseSelection(flags);
+  const { repeat, shard } = parseSelection(flags);
   const inShard = suite.tests
     .map((test, index) => ({ index, test }))
     .filter(({ index }) => index % shard.count === shard.index);
@@ -118,7 +118,7 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
     );
     const results = await runSuite({
       tests: tests.flatMap((test) => Array.from({ length: repeat }, (_, time) => withSeedOf(test, time))),
-      bail,
+      failFast: flags.failFast === true,
       file,
       out: flags.out,
       signal: shutdown.signal,
@@ -139,7 +139,22 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
     });
     status.close();
     const skipped = inShard.length - new Set(results.map(({ index }) => index)).size;
-    report(results, { flags, suite, interrupted: shutdown.signal.aborted, seed, skipped });
+    const interrupted = shutdown.signal.aborted;
+    const unfinished = tests
+      .filter(({ index }) => !results.some((one) => one.index === index))
+      .map(({ test }) => test.name);
+    // A CI server shows skipped tests as green, which is right only if another test has failed.
+    if (interrupted)
+      writeFiles(
+        [
+          ...results,
+          ...unfinished.map((name) => describeFailure("kvtest was interrupted before this test ended", name)),
+        ],
+        file,
+        flags,
+      );
+    else writeFiles(results, file, flags, unfinished);
+    report(results, { flags, suite, interrupted, seed, skipped });
     return exitOf(results, shutdown.signal.aborted);
   } finally {
     status.close();
@@ -197,7 +212,7 @@ const withSeed = (test: SuiteTest, seed: number): SuiteTest => ({
 /** Greater than the number of retries of any test. */
 const SEEDS_PER_REPETITION = 101;
 
-function parseSelection({ runs: repeat, shard = "1/1", bail }: Flags) {
+function parseSelection({ runs: repeat, shard = "1/1" }: Flags) {
   const problems: string[] = [];
   const [, index, count] = /^(\d+)\/(\d+)$/.exec(shard)?.map(Number) ?? [];
   if (index === undefined || count === undefined || index < 1 || index > count)
@@ -205,12 +220,6 @@ function parseSelection({ runs: repeat, shard = "1/1", bail }: Flags) {
   const selection = {
     repeat: parseValue("--runs", repeat, integer({ min: 1, max: 1000 }), problems) ?? 1,
     shard: { index: (index ?? 1) - 1, count: count ?? 1 },
-    bail:
-      bail === undefined
-        ? null
-        : bail === true
-          ? 1
-          : (parseValue("--bail", bail, integer({ min: 1, max: 1000 }), problems) ?? null),
   };
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   return selection;
@@ -258,18 +267,17 @@ interface Reporting {
   readonly skipped: number;
 }
 
-function writeFiles(results: readonly TestResult[], file: string, flags: Flags): void {
+function writeFiles(results: readonly TestResult[], file: string, flags: Flags, skipped: readonly string[] = []): void {
   const name = basename(file);
   if (flags.junit !== undefined) {
     mkdirSync(dirname(resolve(flags.junit)), { recursive: true });
-    writeOutput(flags.junit, formatJunit(name, results));
+    writeOutput(flags.junit, formatJunit(name, results, skipped));
   }
   const github = process.env["GITHUB_STEP_SUMMARY"];
   if (github !== undefined && github !== "") appendFileSync(github, formatSummary(name, results));
 }
 
 function report(results: readonly TestResult[], { flags, suite, interrupted, seed, skipped }: Reporting): void {
-  writeFiles(results, suite.file, flags);
   const counts = (outcome: TestResult["outcome"]): number => results.filter((one) => one.outcome === outcome).length;
   const flaky = results.filter(({ flaky }) => flaky).length;
   if (flags.json === true) {

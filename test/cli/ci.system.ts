@@ -104,7 +104,7 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
 
   test("is stopped by Ctrl-C", async () => {
     const dir = project(suite("", "  - { name: long, run: { time-limit: 60s } }"));
-    const running = kvtest(["ci"], dir);
+    const running = kvtest(["ci", "--junit", "junit.xml"], dir);
     const log = join(dir, "runs/latest/history.jsonl");
     await until("the run has begun", () => existsSync(log) && readFileSync(log, "utf8").length > 0, Boolean);
     expect(listProcesses(dir).length).toBeGreaterThanOrEqual(3);
@@ -112,6 +112,9 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
     const { exitCode, stdout } = await running;
     expect(exitCode).toBe(2);
     expect(stdout).toContain("interrupted: 0 passed");
+    expect(readFileSync(join(dir, "junit.xml"), "utf8")).toMatch(
+      /tests="1" failures="0" errors="1"[^]*name="long"[^]*was interrupted/,
+    );
     expect(listProcesses(dir)).toEqual([]);
   });
 });

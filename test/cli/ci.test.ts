@@ -16,9 +16,12 @@ tests:
   const lastLine = async (...args: readonly string[]): Promise<string | undefined> =>
     (await kvtestHere(["ci", "--quiet", "--seed", "1", ...args], dir)).stdout.trim().split("\n").at(-1);
 
-  test("can require consistency models, and stops after the first failure with --bail", async () => {
+  test("can require consistency models, and stops after the first failure with --fail-fast", async () => {
     expect(await lastLine()).toBe("2 passed, 1 failed (seed 1)");
-    expect(await lastLine("--bail")).toBe("1 passed, 1 failed, 1 skipped (seed 1)");
+    expect(await lastLine("--fail-fast", "--junit", "j.xml")).toBe("1 passed, 1 failed, 1 skipped (seed 1)");
+    expect(readFileSync(join(dir, "j.xml"), "utf8")).toMatch(
+      /tests="3" failures="1" errors="0" skipped="1"[^]*"leader"><skipped/,
+    );
   });
 
   test("can be spread over machines and repeated", async () => {

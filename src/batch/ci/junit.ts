@@ -3,16 +3,23 @@
 import { escapeInvisible } from "../../report/chart/html.js";
 import type { Attempt, TestResult } from "./run-suite.js";
 
-/** Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does. */
-export function formatJunit(suite: string, results: readonly TestResult[]): string {
+/** Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does. `skipped`: the names of tests. */
+export function formatJunit(suite: string, results: readonly TestResult[], skipped: readonly string[] = []): string {
   const count = (outcome: TestResult["outcome"]): number =>
     results.filter((result) => result.outcome === outcome).length;
   const seconds = formatSeconds(results.flatMap(({ attempts }) => attempts));
-  const counts = `tests="${results.length}" failures="${count("fail")}" errors="${count("unknown")}" skipped="0" time="${seconds}"`;
+  const counts = `tests="${results.length + skipped.length}" failures="${count("fail")}" errors="${count("unknown")}" skipped="${skipped.length}" time="${seconds}"`;
+  const cases = [
+    ...results.map((result) => formatTestCase(suite, result)),
+    ...skipped.map(
+      (name) =>
+        `    <testcase classname="${escapeAttribute(suite)}" name="${escapeAttribute(name)}"><skipped/></testcase>`,
+    ),
+  ];
   return `<?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="kvtest" ${counts}>
   <testsuite name="${escapeAttribute(suite)}" ${counts}>
-${results.map((result) => formatTestCase(suite, result)).join("\n")}
+${cases.join("\n")}
   </testsuite>
 </testsuites>
 `;

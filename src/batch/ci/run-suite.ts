@@ -52,8 +52,8 @@ export interface RunSuiteOptions {
   readonly tests: readonly { readonly index: number; readonly test: SuiteTest }[];
   /** The suite file as the user named it. */
   readonly file: string;
-  /** Number of failed tests after which the remaining ones are skipped; null: all tests run. */
-  readonly bail: number | null;
+  /** Whether a run ends at its first violation, and the suite at its first failed test. */
+  readonly failFast: boolean;
   readonly out: string;
   readonly signal: AbortSignal;
   readonly observer: SuiteObserver;
@@ -62,8 +62,8 @@ export interface RunSuiteOptions {
   readonly command: (test: SuiteTest, seed: number) => string;
 }
 
-/** Stands for the tests that a mistake kept from running, so that a CI server shows it. */
-export function describeFailure(because: string): TestResult {
+/** Stands for a test that could not run to its end, or for all tests after a mistake, so that a CI server shows it. */
+export function describeFailure(because: string, name = "kvtest ci"): TestResult {
   const failure = { outcome: "unknown", because: hideSecrets(because) } as const;
   const attempt = {
     ...failure,
@@ -74,10 +74,10 @@ export function describeFailure(because: string): TestResult {
     details: [],
     tookMs: 0,
   } as const;
-  return { ...failure, name: "kvtest ci", index: 0, expected: "valid", expect: [], flaky: false, attempts: [attempt] };
+  return { ...failure, name, index: 0, expected: "valid", expect: [], flaky: false, attempts: [attempt] };
 }
 
-/** Returns the completed results when the signal is aborted, or after `bail` failures. */
+/** Returns the completed results when the signal is aborted, or after a failure with `failFast`. */
 export async function runSuite(options: RunSuiteOptions): Promise<readonly TestResult[]> {
   const results: TestResult[] = [];
   for (const { index, test } of options.tests) {
@@ -107,7 +107,7 @@ export async function runSuite(options: RunSuiteOptions): Promise<readonly TestR
     };
     results.push(result);
     options.observer.end(result);
-    if (options.bail !== null && results.filter((one) => one.outcome === "fail").length >= options.bail) break;
+    if (options.failFast && outcome === "fail") break;
   }
   return results;
 }
@@ -128,12 +128,13 @@ async function runAttempt({ test, earlier }: AttemptInput, options: RunSuiteOpti
   const command = hideInCommand(options.command(test, seed));
   try {
     const planned = requirePlan(withOptions(test.planned.loaded, { seed }));
-    const { file, out, signal, runObserver: observer } = options;
+    const { file, out, signal, failFast, runObserver: observer } = options;
     const { dir, verdict, violations, table } = await runTest(planned, {
       out,
       command,
       suite: { file, test: test.name },
       signal,
+      failFast,
       observer,
     });
     const judged = decideOutcome(test, verdict);
