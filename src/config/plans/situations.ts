@@ -97,6 +97,18 @@ const killEach = (cast: Cast): readonly Situation[] =>
     (node) => kill([node], cast.holdMs),
   );
 
+/** A node is away until the others have dropped their logs, so that it must catch up from a snapshot. */
+const missManyWrites = (
+  cast: Cast,
+  describe: (name: string) => string,
+  away: (node: string) => Omit<Hold, "forMs">,
+): readonly Situation[] =>
+  forEach(cast.nodes.length < 2 ? [] : cast.subjects.slice(-1), describe, (node) => ({
+    ...away(node),
+    forMs: 10 * cast.holdMs,
+    until: MANY_WRITES / 2,
+  })).map((one) => ({ ...one, ...cast.busy, load: "max" }));
+
 export const killAll = (cast: Cast): Situation => ({
   ...single("all nodes killed", kill(cast.nodes, Math.min(RESTART_MS, cast.holdMs))),
   obstacle: cast.againstKillingAll,
@@ -140,10 +152,16 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
         (name) => `long partition of ${name}`,
         (node) => ({ fault: cutOff(cast, node), forMs: Math.max(LONG_MS, 2 * forMs) }),
       ),
+      // Unlike a node that was killed, it still has its old state in memory.
+      ...missManyWrites(
+        cast,
+        (name) => `${name} cut off for many writes`,
+        (node) => ({ fault: cutOff(cast, node) }),
+      ),
     ];
   },
   kill(cast, byName) {
-    const { nodes, subjects, holdMs: forMs, againstKillingAll: obstacle } = cast;
+    const { nodes, holdMs: forMs, againstKillingAll: obstacle } = cast;
     const first = nodes[0]!;
     const last = nodes.at(-1)!;
     const all = { ...killAll(cast), ...cast.busy };
@@ -153,10 +171,10 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
       ...single("kill during recovery", kill([last], forMs / 2), kill([first], forMs / 2)),
       obstacle,
     };
-    const behind = forEach(
-      subjects.slice(-1),
+    const behind = missManyWrites(
+      cast,
       (name) => `${name} misses many writes`,
-      (node) => ({ ...kill([node], 10 * forMs), until: MANY_WRITES / 2 }),
+      (node) => kill([node], 0),
     );
     // Whether the kill of all nodes loses a write is a matter of chance, so it is repeated.
     return [
@@ -166,7 +184,7 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
       { ...single("all nodes stopped", stop), obstacle },
       all,
       ...byName(killEach),
-      ...(nodes.length < 2 ? [] : [duringRecovery, ...behind.map((one) => ({ ...one, load: "max" as const }))]),
+      ...(nodes.length < 2 ? [] : [duringRecovery, ...behind]),
       all,
     ];
   },
