@@ -15,6 +15,7 @@ import { limit } from "./bounds.js";
 import { finalReads } from "./final-reads.js";
 import { generateObservingOps, generateOps, type Op, type Random } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
+import { addLifecycles } from "./lifecycles.js";
 import { keySlots } from "./slots.js";
 import { DONE_STEP, wrapStep } from "./step.js";
 import { defineWorkload, type WorkloadParts } from "./workload.js";
@@ -97,7 +98,11 @@ function createRegisters(options: RegisterOptions): WorkloadParts {
       ...(skew === 0 ? [] : [`skew ${skew}`]),
       ...(opsPerKey === undefined ? [] : [`a fresh key after ${formatNumber(opsPerKey)} operations`]),
     ],
-    generator: ({ seed, concurrency, timeLimitMs = 0 }) => registerOps({ options, seed, concurrency, timeLimitMs }),
+    generator({ seed, concurrency, timeLimitMs = 0 }) {
+      const ops = registerOps({ options, seed, concurrency, timeLimitMs });
+      // With `opsPerKey`, the user has said how long a key lives.
+      return opsPerKey === undefined && (deleteRate ?? 0) > 0 ? addLifecycles(ops) : ops;
+    },
     readBack: (used, { concurrency, homes }) => finalReads(used, concurrency, homes),
     fill: ({ seed }) => generateOps(seed, (n) => ({ f: "write", key: `w${n}`, value: n })),
   };

@@ -2,6 +2,8 @@
 
 import { expect, test } from "vitest";
 import { isObject } from "../../checker/base/json.js";
+import { addTo } from "../../checker/base/lists.js";
+import type { Operation } from "../../checker/history/operation.js";
 import { type HistoryEvent, isOpEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
@@ -159,6 +161,29 @@ test("the roles of a later trial follow the leader, which an earlier trial has r
   );
   expect(trials.map(({ cast }) => cast?.node).slice(1)).toEqual(leaders.slice(1));
   expect(new Set(leaders.slice(1)).size).toBe(2);
+});
+
+test("during each fault one key is deleted and one overwritten for the last time, and both are read back", async () => {
+  const options = {
+    ...SMALL,
+    mode: "abd",
+    trials: "n1 down, n2 isolated, n3 paused",
+    set: { "workload.delete-rate": "0.1" },
+  };
+  const { history } = await runTest(planReference(options), { out: null });
+  const byKey = new Map<string | null, Operation[]>();
+  for (const op of history.operations) addTo(byKey, op.key, op);
+  for (const { name, from, reverted, stopped } of readRunRecord(history)!.trials) {
+    const begin = history.faults.find(({ index }) => index > from)!.index;
+    const changes = [...byKey.values()].flatMap((ops) => {
+      const writes = ops.filter(({ f, type }) => f !== "read" && type === "ok");
+      const [first, last] = [writes[0], writes.at(-1)];
+      const isOld = ops[0]!.f === "read" && first !== undefined && first.completed! < begin;
+      const isReadBack = ops.at(-1)!.invoked > stopped;
+      return isOld && isReadBack && begin < last!.invoked && last!.invoked < reverted ? [last!.value === null] : [];
+    });
+    expect(new Set(changes), name).toEqual(new Set([true, false]));
+  }
 });
 
 test("the keys of a trial are read back before the next one, with a sample of the older keys, and all keys at the end", async () => {

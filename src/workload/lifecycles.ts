@@ -1,0 +1,76 @@
+/**
+ * Takes some keys through their whole life around every fault: read while absent, written, and then overwritten or deleted during the
+ * fault and left alone. A replica that misses this last change keeps its old value until the read-back finds it.
+ *
+ * Random operations rarely do that. A key that is in use gets another write soon, which covers the one that was missed.
+ */
+
+import type { Json } from "../../checker/history/event.js";
+import type { Generator, Invocation } from "./generator.js";
+import { wrapStep } from "./step.js";
+
+/** What is done to one key each whenever a fault begins or ends. */
+const CHANGES = ["delete", "overwrite"] as const;
+type Change = (typeof CHANGES)[number];
+
+interface Lifecycles {
+  /** The changes that have not succeeded since a fault began or ended, and the epoch of that event. */
+  readonly due: readonly Change[];
+  readonly epoch: number | undefined;
+  /** The keys that were written once and wait for their change, the oldest first. */
+  readonly stock: readonly string[];
+  /** The number of the next new key, and whether it has been read. */
+  readonly created: number;
+  readonly isRead: boolean;
+  /** The number of operations so far. Each write has it as its value, so that no value is written twice. */
+  readonly sent: number;
+  /** Whether one of them is open. One at a time leaves the other clients to the workload. */
+  readonly isBusy: boolean;
+}
+
+/** Replaces a few reads and writes of `child`, whose keys must not begin with "c". A write of null deletes a key. */
+export const addLifecycles = (child: Generator): Generator =>
+  continueFrom(child, { due: [], epoch: undefined, stock: [], created: 0, isRead: false, sent: 0, isBusy: false });
+
+function continueFrom(child: Generator, before: Lifecycles): Generator {
+  const self: Generator = {
+    next(context) {
+      const { epoch } = context;
+      const state = epoch === before.epoch ? before : { ...before, epoch, due: CHANGES.slice(0, before.stock.length) };
+      const step = wrapStep(child.next(context), (next) => continueFrom(next, state));
+      const own = chooseOperation(state);
+      return step.kind === "op" && step.op.f === own?.f ? { ...step, op: { ...step.op, ...own } } : step;
+    },
+    update(event) {
+      const { key } = event;
+      if (key?.startsWith("c") !== true) {
+        const after = child.update(event);
+        return after === child ? self : continueFrom(after, before);
+      }
+      if (event.type === "invoke") return continueFrom(child, { ...before, sent: before.sent + 1, isBusy: true });
+      const after = event.type === "ok" ? advance(before, key, event.value) : before;
+      return continueFrom(child, { ...after, isBusy: false });
+    },
+  };
+  return self;
+}
+
+/** Null: there is nothing to do now. The stock lasts for two rounds, since a fault may begin soon after another event. */
+function chooseOperation(state: Lifecycles): Pick<Invocation, "f" | "key" | "value"> | null {
+  const { due, epoch, stock, created, isRead, sent, isBusy } = state;
+  if (isBusy || epoch === undefined) return null;
+  if (due.length > 0 && stock.length > 0)
+    return { f: "write", key: stock[0]!, value: due[0] === "delete" ? null : sent };
+  if (stock.length >= 2 * CHANGES.length) return null;
+  return isRead ? { f: "write", key: `c${created}`, value: sent } : { f: "read", key: `c${created}`, value: null };
+}
+
+/** The state after an operation on this key has succeeded. */
+function advance(state: Lifecycles, key: string, value: Json): Lifecycles {
+  const { due, stock, created, isRead } = state;
+  const done: Change = value === null ? "delete" : "overwrite";
+  if (key === stock[0]) return { ...state, due: due.filter((change) => change !== done), stock: stock.slice(1) };
+  return isRead
+    ? { ...state, stock: [...stock, key], created: created + 1, isRead: false }
+    : { ...state, isRead: true };
+}
