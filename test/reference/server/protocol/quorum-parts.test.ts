@@ -219,9 +219,10 @@ describe("anti-entropy by Merkle trees", () => {
         hasConverged,
       );
       expect(compared.failed).toEqual([]);
-      expect((await seedsWhere(SEEDS, { ...options, protocol: without }, hasConverged)).failed.length).toBeGreaterThan(
-        SEEDS / 2,
-      );
+      // The share of the seeds that diverge says little if there are only two.
+      const seeds = Math.max(8, SEEDS);
+      const { failed } = await seedsWhere(seeds, { ...options, protocol: without }, hasConverged);
+      expect(failed.length).toBeGreaterThan(seeds / 2);
     });
   }
 
