@@ -1,8 +1,8 @@
-/** Finds the times in which operations waited and none succeeded. */
+/** Finds the times in which operations waited and none succeeded, and those of them in which the database was unavailable. */
 
-import { countAtMost } from "../base/lists.js";
+import { addTo, countAtMost } from "../base/lists.js";
 import { sortNumbers } from "../quantile.js";
-import { REJECTED, SERVED } from "./latency.js";
+import { ABORTED, REJECTED, SERVED } from "./latency.js";
 import type { TimeRange } from "./performance-details.js";
 import type { Samples } from "./samples.js";
 
@@ -36,6 +36,46 @@ export function findGaps(samples: Samples, rows: readonly number[], isOwn: (row:
     if (toMs > fromMs) gaps.push({ fromMs, toMs, hasFailure, isOpen: i === successes.length });
   }
   return gaps;
+}
+
+/**
+ * The gaps in which no node served. Clients that wait at a dead node leave gaps too, while the other nodes would answer.
+ *
+ * A node serves from a success until one of its operations fails. A gap is an outage if the last serving node fails in it. A database
+ * may also hold operations without failing them, for example during an election. So a gap of `stallMs` is an outage too, unless a
+ * serving node ends it, and has kept nobody waiting for that long.
+ *
+ * `rows`: in order of invocation. `node`: the node of each row.
+ */
+export function findOutages(
+  samples: Samples,
+  rows: readonly number[],
+  { node, stallMs }: { readonly node: ArrayLike<number>; readonly stallMs: number },
+): Gap[] {
+  const { endMs, outcome } = samples;
+  // To lose a conflict is an answer of a working database.
+  const asked = rows.filter((row) => outcome[row] !== REJECTED && outcome[row] !== ABORTED);
+  const byNode = new Map<number, number[]>();
+  for (const row of asked) addTo(byNode, node[row]!, row);
+  const isLong = (gap: Gap): boolean => lengthOf(gap) >= stallMs && !gap.isOpen;
+  const stalls = [...byNode.values()].flatMap((own) => findGaps(samples, own, () => true).filter(isLong));
+  const stallEnds = new Set(stalls.map(({ toMs }) => toMs));
+  const isServed = (row: number): boolean => outcome[row] === SERVED;
+  const byEnd = asked.toSorted((a, b) => endMs[a]! - endMs[b]! || Number(isServed(a)) - Number(isServed(b)));
+  const serving = new Set<number>();
+  let next = 0;
+  return findGaps(samples, asked, () => true).filter((gap) => {
+    // This stops at the success that ends the gap.
+    for (; next < byEnd.length; next++) {
+      const row = byEnd[next]!;
+      if (!isServed(row)) serving.delete(node[row]!);
+      else if (endMs[row]! < gap.toMs) serving.add(node[row]!);
+      else break;
+    }
+    const hasStalled = isLong(gap) && (stallEnds.has(gap.toMs) || !serving.has(node[byEnd[next]!]!));
+    if (hasStalled) serving.clear();
+    return hasStalled || (gap.hasFailure && serving.size === 0);
+  });
 }
 
 export const lengthOf = ({ fromMs, toMs }: TimeRange): number => toMs - fromMs;

@@ -16,13 +16,15 @@ export function countLostWrites(verdicts: readonly Verdict<unknown>[], hasFinalR
   };
 }
 
-/** Such as `3 acknowledged writes, and 2 more may be`, `none` or `not measured`. */
+/** Such as `3 acknowledged writes, and perhaps 2 more`, `none` or `not measured`. */
 export function describeLostWrites(lost: LostWrites | null): string {
   if (lost === null) return "not measured";
   const { count, possibly } = lost;
   if (count > 0)
     return (
-      formatCount(count, "acknowledged write") + (possibly === 0 ? "" : `, and ${formatNumber(possibly)} more may be`)
+      formatCount(count, "acknowledged write") + (possibly === 0 ? "" : `, and perhaps ${formatNumber(possibly)} more`)
     );
-  return possibly === 0 ? "none" : `none at the end; up to ${formatNumber(possibly)} before, unless reads were stale`;
+  return possibly === 0
+    ? "none"
+    : `none proven (reads missed ${formatCount(possibly, "write")} that later ones replaced)`;
 }

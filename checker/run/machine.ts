@@ -1,5 +1,6 @@
 /** Decides whether kvtest's own machine explains why the database missed a deadline or a node failed. */
 
+import type { TimeRange } from "./performance-details.js";
 import type { RunRecord } from "./run-record.js";
 
 export const DISK_FULL = "the disk of the run was full; free some space, or choose another disk with --out";
@@ -13,12 +14,14 @@ export function blameMachine(
   { index, time, waitedMs }: { readonly index: number; readonly time: number; readonly waitedMs: number },
 ): string | null {
   if (diskFullAt !== null && diskFullAt < index) return DISK_FULL;
-  const endMs = time / 1e6;
-  const overlaps = late.map(({ time: firedNs, ms }) => {
-    const firedMs = firedNs / 1e6;
-    return Math.max(0, Math.min(firedMs, endMs) - Math.max(firedMs - ms, endMs - waitedMs));
-  });
-  const lateMs = overlaps.reduce((sum, ms) => sum + ms, 0);
+  const lateMs = measureLateness(late, { fromMs: time / 1e6 - waitedMs, toMs: time / 1e6 });
   if (2 * lateMs <= waitedMs) return null;
   return `the machine was too busy to run kvtest for ${(lateMs / 1000).toFixed(0)} s of that time`;
 }
+
+/** For how many milliseconds of this time kvtest's timers were overdue. */
+export const measureLateness = (late: RunRecord["late"], { fromMs, toMs }: TimeRange): number =>
+  late.reduce((sum, { time, ms }) => {
+    const firedMs = time / 1e6;
+    return sum + Math.max(0, Math.min(firedMs, toMs) - Math.max(firedMs - ms, fromMs));
+  }, 0);

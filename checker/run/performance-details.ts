@@ -26,11 +26,11 @@ export type Latency = {
   readonly samples: number;
 } & { readonly [name in "p50" | "p95" | "p99" | "max" | "mean"]: LatencyValue };
 
-/** The two figures of service, for one kind of operation. */
+/** Whether the database served one kind of operation. An outage is a time in which no node did. Null: nobody asked. */
 export interface Service {
-  /** The share of the due operations that succeeded, 0..1, without the rejected ones. Null: the history has no due times. */
+  /** The share of the time outside outages, 0..1. */
   readonly availability: number | null;
-  /** The longest gap between successes, while operations waited. */
+  /** 0 if there was none. */
   readonly longestOutageMs: number | null;
 }
 
@@ -38,6 +38,8 @@ export interface Service {
 export interface Figures extends Service {
   /** The length of the periods. Null, like all times: the history has no times. */
   readonly durationMs: number | null;
+  /** The longest time between successes while operations waited, whether or not it was an outage. */
+  readonly longestGapMs: number | null;
   /** Operations that were in progress during the periods, by outcome. */
   readonly ok: number;
   readonly fail: number;
@@ -60,6 +62,8 @@ export interface PlaceFigures extends Service {
 /** During the faults of a trial, if it has any. An outage counts until it ends. */
 export interface TrialFigures extends Service {
   readonly name: string;
+  /** Service did not return as long as a fault lasted. */
+  readonly hasStopped: boolean;
   readonly nodes: readonly PlaceFigures[];
 }
 
@@ -73,7 +77,7 @@ export interface KindFigures extends Figures {
   /** Null: there was no such time. */
   readonly duringFaults: Figures | null;
   readonly outsideFaults: Figures | null;
-  /** The gaps in which operations failed, if they are long enough to see on a timeline of the run. */
+  /** Those that are long enough to see on a timeline of the run. */
   readonly outages: readonly TimeRange[];
   readonly trials: readonly TrialFigures[];
   readonly nodes: readonly PlaceFigures[];
@@ -83,7 +87,7 @@ export interface KindFigures extends Figures {
 }
 
 export interface FaultImpact {
-  /** The longest gap that overlaps the fault, from its beginning until it ends or the next fault begins. */
+  /** The longest outage that overlaps the fault, from its beginning until it ends or the next fault begins. */
   readonly outageMs: number;
   /** From the end of the fault until every client was served again. Null: some never was. */
   readonly recoveryMs: number | null;
@@ -104,6 +108,8 @@ export interface PerformanceDetails extends ByKind<KindFigures> {
   readonly span: TimeRange | null;
   /** In the order of their beginnings. */
   readonly faults: readonly FaultFigures[];
+  /** For how long in the span the machine was too busy to run kvtest. */
+  readonly lateMs: number;
   /** Number of operations by error name. */
   readonly errors: { readonly [error: string]: number };
 }

@@ -1,6 +1,6 @@
 /** The measurements in words, for the terminal, the report and limits. */
 
-import { formatDuration, formatList, formatNumber, formatPercent, formatRate } from "../base/text.js";
+import { formatCount, formatDuration, formatList, formatNumber, formatRate } from "../base/text.js";
 import {
   type FaultFigures,
   type Figures,
@@ -8,7 +8,7 @@ import {
   type LatencyValue,
   OPERATION_KINDS,
   type PerformanceDetails,
-  type Service,
+  type TrialFigures,
 } from "./performance-details.js";
 
 export const NOT_MEASURED = "not measured";
@@ -19,9 +19,9 @@ export const FEW_SAMPLES_NOTE = "* too few samples";
 export const formatLatency = ({ ms, isLowerBound, hasFewSamples }: LatencyValue): string =>
   `${isLowerBound ? ">\u00a0" : ""}${formatDuration(ms)}${hasFewSamples ? "*" : ""}`;
 
-/** `2,010 ok (134/s), 40 unknown, 950 not sent; p50 4.2 ms, p99 > 500 ms` */
-export function describeFigures({ ok, fail, rejected, info, unsent, throughput, latency }: Figures): string {
-  const all = { rejected, failed: fail - rejected, unknown: info, "not sent": unsent ?? 0 };
+/** `2,010 ok (134/s), 40 unknown; p50 4.2 ms, p99 > 500 ms` */
+export function describeFigures({ ok, fail, rejected, info, throughput, latency }: Figures): string {
+  const all = { rejected, failed: fail - rejected, unknown: info };
   const others = Object.entries(all).filter(([, count]) => count > 0);
   const counts = [
     `${formatNumber(ok)} ok${throughput === null ? "" : ` (${formatRate(throughput)})`}`,
@@ -42,24 +42,55 @@ export function describePerformance(details: PerformanceDetails): string {
 
 const NAMES = { read: "Reads", write: "Writes" } as const;
 
-/** `Writes: 64.3 % served, longest outage 3.0 s (leader isolated). Reads: ...`. Empty if nothing was measured. */
-export const describeAvailability = (details: PerformanceDetails): string =>
-  (["write", "read"] as const)
-    .flatMap((kind) => {
-      const figures = details[kind];
-      const text = figures === null ? "" : describeService(figures);
-      return figures === null || text === "" ? [] : `${NAMES[kind]}: ${text}${locateOutage(figures, details.faults)}.`;
-    })
-    .join(" ");
+/** `Writes were unavailable for 4.2 s of 15 s, at most 3.0 s at a time (leader isolated). Reads ...`. Empty if nothing was measured. */
+export function describeAvailability(details: PerformanceDetails): string {
+  if (details.read?.longestOutageMs === 0 && details.write?.longestOutageMs === 0)
+    return "Reads and writes were always available.";
+  const sentences = (["write", "read"] as const).flatMap((kind) => {
+    const figures = details[kind];
+    if (figures === null || figures.availability === null) return [];
+    const { availability, durationMs, longestOutageMs } = figures;
+    if (longestOutageMs === 0) return `${NAMES[kind]} were always available.`;
+    // The wait for service after a trial belongs to an outage, but not to the time of the trials.
+    const [all, longest] = [Math.max((1 - availability) * durationMs!, longestOutageMs!), longestOutageMs!].map(
+      formatDuration,
+    );
+    const time = all === longest ? all : `${all} in all, at most ${longest} at a time`;
+    return `${NAMES[kind]} were unavailable for ${time}${locateOutage(figures, details.faults)}.`;
+  });
+  return sentences.join(" ");
+}
 
-/** `64.3 % served, longest outage 3.0 s`. */
-const describeService = ({ availability, longestOutageMs }: Service): string =>
-  [
-    ...(availability === null ? [] : [`${formatPercent(availability)} served`]),
-    ...(longestOutageMs === null ? [] : [`longest outage ${formatDuration(longestOutageMs)}`]),
-  ].join(", ");
+/** The load that kvtest did not send, which says nothing about availability. Empty if it sent everything. */
+export function describeUnsent({ read, write, lateMs }: PerformanceDetails): string {
+  const count = (read?.unsent ?? 0) + (write?.unsent ?? 0);
+  if (count === 0) return "";
+  const warning = ` Warning: this machine was too busy to run kvtest for ${formatDuration(lateMs)}. Lower --rate, or stop other programs.`;
+  return `${formatCount(count, "operation")} found no free client. That is not counted as an outage.${lateMs > 0 ? warning : ""}`;
+}
 
-/** The trial of the longest outage, or in a single trial the faults that it overlaps. Nothing if no operation failed in it. */
+/** What the runs of one trial show of reads or of writes. */
+export type TrialServices = readonly Pick<TrialFigures, "longestOutageMs" | "hasStopped">[];
+
+/** Answers "was it available?" with the worst of the runs: `yes`, `after 350 ms`, `writes stop`. Empty: not measured. */
+export function describeTrialService(reads: TrialServices, writes: TrialServices): string {
+  const kinds = Object.entries({ reads, writes }).flatMap(([name, runs]) => {
+    const outages = runs.flatMap(({ longestOutageMs }) => longestOutageMs ?? []);
+    const hasStopped = runs.some((run) => run.hasStopped);
+    return outages.length === 0 ? [] : { name, hasStopped, ms: outages.reduce((a, b) => Math.max(a, b)) };
+  });
+  if (kinds.length === 0) return "";
+  const stopped = kinds.filter(({ hasStopped }) => hasStopped).map(({ name }) => name);
+  const paused = kinds.filter(({ hasStopped, ms }) => !hasStopped && ms > 0);
+  const after = `after ${formatDuration(Math.max(0, ...paused.map(({ ms }) => ms)))}`;
+  const parts = [
+    ...(stopped.length === 0 ? [] : [`${formatList(stopped)} stop`]),
+    ...(paused.length === 0 ? [] : [paused.length === 2 ? after : `${paused[0]!.name} ${after}`]),
+  ];
+  return parts.join(", ") || (kinds.length === 2 ? "yes" : `yes, for ${kinds[0]!.name}`);
+}
+
+/** The trial of the longest outage, or in a single trial the faults that it overlaps. */
 function locateOutage({ outages, longestOutageMs, trials }: KindFigures, faults: readonly FaultFigures[]): string {
   const outage = outages.find(({ fromMs, toMs }) => toMs - fromMs === longestOutageMs);
   if (outage === undefined) return "";

@@ -4,10 +4,12 @@ import { addTo, countBelow, countWhile } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import type { History } from "../history/operation.js";
 import { columnsOf, OK, TYPES } from "../history/operation-columns.js";
+import { quantile, sortNumbers } from "../quantile.js";
 import type { Verdict } from "../verdict.js";
 import { faultIntervals, mergeIntervals } from "./fault-times.js";
-import { findGaps, type Gap, intersectRanges, lengthOf } from "./gaps.js";
-import { measureLatency, measureWindows, SERVED, UNMEASURED } from "./latency.js";
+import { findGaps, findOutages, type Gap, intersectRanges, lengthOf } from "./gaps.js";
+import { measureLatency, measureWindows, UNMEASURED } from "./latency.js";
+import { measureLateness } from "./machine.js";
 import type {
   FaultFigures,
   FaultImpact,
@@ -22,7 +24,7 @@ import type {
 } from "./performance-details.js";
 import { describePerformance } from "./performance-text.js";
 import { listTrials, readRunRecord, type RecordedTrial } from "./run-record.js";
-import { classifyOperations, errorName, type Samples } from "./samples.js";
+import { classifyOperations, errorName, type Samples, TIMEOUT_MIN_MS } from "./samples.js";
 
 const WINDOWS = 60;
 
@@ -54,6 +56,7 @@ export const measurePerformance = memoize((history: History): PerformanceDetails
         write: write?.measureFault(fault) ?? null,
       }),
     ),
+    lateMs: span === null ? 0 : measureLateness(readRunRecord(history)?.late ?? [], span),
     errors: countErrors(history, [...rows.read, ...rows.write]),
   };
 });
@@ -91,8 +94,13 @@ const listFaults = memoize((history: History): readonly FaultTime[] => {
     .sort((a, b) => a.fromMs - b.fromMs || begins.get(a.id)!.index - begins.get(b.id)!.index);
 });
 
-/** Gaps are listed for the timeline if they are this share of the run. */
+/** Outages are listed for the timeline if they are this share of the run. */
 const VISIBLE_SHARE = 0.01;
+/** A database that is always slow is available. It has stalled if a wait is so many times its median outside faults. */
+const STALL_FACTOR = 10;
+
+/** The periods that are measured, and whether an operation belongs to them. */
+type Scope = { readonly periods: readonly TimeRange[]; readonly counts: (row: number) => boolean };
 
 /** Some operations of one kind, and the gaps between their successes. */
 class Selection {
@@ -104,6 +112,8 @@ class Selection {
   /** By trial, until its clients stopped: the operations of the selection, and others that kept them from being sent. */
   readonly #trials: readonly { readonly trial: RecordedTrial; readonly rows: readonly number[] }[];
   readonly #gaps: readonly Gap[];
+  readonly #stallMs: number;
+  readonly #outages: readonly Gap[];
   #clientGaps: readonly Gap[] | null = null;
 
   constructor(history: History, kind: OperationKind, f: string | undefined, rows: readonly number[]) {
@@ -124,6 +134,13 @@ class Selection {
       return { trial, rows: all.filter((row) => isOwn[row] === 1 || (samples.unsent?.[kind][row] ?? 0) > 0) };
     });
     this.#gaps = this.#trials.flatMap((one) => this.#findGaps(one.rows));
+    const faults = findPeriods(history, "faults");
+    const { startMs, endMs } = samples;
+    const served = rows.filter((row) => columns.type[row] === OK);
+    const calm = served.filter((row) => !overlapsAny(faults, startMs[row]!, startMs[row]!));
+    const usualMs = sortNumbers((calm.length > 0 ? calm : served).map((row) => endMs[row]! - startMs[row]!));
+    this.#stallMs = Math.max(TIMEOUT_MIN_MS, served.length === 0 ? 0 : STALL_FACTOR * quantile(usualMs, 0.5));
+    this.#outages = this.#trials.flatMap((one) => this.#findOutages(one.rows));
   }
 
   /** In all trials, or in the periods of `findPeriods`. Null if there is no such period. */
@@ -137,8 +154,10 @@ class Selection {
     const { type } = columnsOf(this.#history);
     const counts = { ok: 0, fail: 0, info: 0 };
     for (const row of rows) counts[TYPES[type[row]!]!]++;
-    const durationMs = periods.reduce((ms, period) => ms + lengthOf(period), 0);
+    const durationMs = sumLengths(periods);
     const involved = this.#trials.flatMap((one) => one.rows.filter((row) => result[row] !== UNMEASURED && isIn(row)));
+    const clip = (ranges: readonly TimeRange[]) => (during === null ? ranges : intersectRanges(ranges, periods));
+    const gaps = clip(this.#gaps);
     const done = this.#rows.filter((row) => type[row] === OK && overlapsAny(periods, endMs[row]!, endMs[row]!));
     return {
       durationMs: span === null ? null : durationMs,
@@ -147,7 +166,8 @@ class Selection {
       unsent: unsent && involved.reduce((sum, row) => sum + unsent[this.#kind][row]!, 0),
       throughput: span === null ? null : (1000 * done.length) / durationMs,
       latency: span === null ? null : measureLatency(this.#samples, rows),
-      ...this.#measureService(involved, during === null ? this.#gaps : intersectRanges(this.#gaps, periods)),
+      longestGapMs: span === null || gaps.length === 0 ? null : findLongest(gaps),
+      ...this.#measureService(rows, clip(this.#outages), periods),
     };
   }
 
@@ -161,9 +181,7 @@ class Selection {
       ...this.measure(null)!,
       duringFaults,
       outsideFaults: duringFaults && this.measure("calm"),
-      outages: this.#gaps.flatMap(({ fromMs, toMs, hasFailure }) =>
-        hasFailure && toMs - fromMs >= visibleMs ? { fromMs, toMs } : [],
-      ),
+      outages: this.#outages.flatMap(({ fromMs, toMs }) => (toMs - fromMs >= visibleMs ? { fromMs, toMs } : [])),
       trials: this.#trials.flatMap(({ trial, rows }) => (trial.name === "" ? [] : this.#measureTrial(trial, rows))),
       nodes: this.#measurePlaces(byTrial, this.#nameNode),
       datacenters: this.#measurePlaces(byTrial, (row) => places[client[row]!]).toSorted(
@@ -181,7 +199,9 @@ class Selection {
     const gaps = this.#gaps.filter(isOverlapping);
     if (gaps.length === 0) return null;
     const nextMs = faults.find(({ fromMs }) => fromMs >= fault.toMs && fromMs > fault.fromMs)?.fromMs ?? Infinity;
-    const outageMs = findLongest(intersectRanges(gaps, [{ fromMs: fault.fromMs, toMs: nextMs }]));
+    const outageMs = findLongest(
+      intersectRanges(this.#outages.filter(isOverlapping), [{ fromMs: fault.fromMs, toMs: nextMs }]),
+    );
     this.#clientGaps ??= this.#trials.flatMap(({ rows }) =>
       [...groupRows(rows, (row) => client[row]).values()].flatMap((own) => this.#findGaps(own)),
     );
@@ -195,9 +215,19 @@ class Selection {
 
   #measureTrial(trial: RecordedTrial, rows: readonly number[]): TrialFigures {
     const faults = intersectRanges(findPeriods(this.#history, "faults"), [trial]);
+    const periods = faults.length > 0 ? faults : intersectRanges(this.#samples.periods, [trial]);
     const counts = (row: number): boolean => faults.length === 0 || this.#overlaps(row, faults);
-    const nodes = this.#measurePlaces([rows], this.#nameNode, counts);
-    return { name: trial.name, ...this.#measureService(rows.filter(counts), this.#findGaps(rows)), nodes };
+    const outages = this.#findOutages(rows);
+    // The end of a fault is recorded once it has been reverted, so service may return a moment earlier.
+    const lastsThrough = (outage: TimeRange, fault: TimeRange): boolean =>
+      outage.fromMs < (fault.fromMs + fault.toMs) / 2 &&
+      outage.toMs > Math.max(fault.toMs - TIMEOUT_MIN_MS, (fault.fromMs + fault.toMs) / 2);
+    return {
+      name: trial.name,
+      ...this.#measureService(rows.filter(counts), outages, periods),
+      hasStopped: faults.some((fault) => outages.some((outage) => lastsThrough(outage, fault))),
+      nodes: this.#measurePlaces([rows], this.#nameNode, { counts, periods }),
+    };
   }
 
   readonly #nameNode = (row: number): string | undefined => {
@@ -205,11 +235,10 @@ class Selection {
     return nodes[node[row] ?? -1];
   };
 
-  /** `counts`: whether an operation counts for the share and the latency. */
   #measurePlaces(
     byTrial: readonly (readonly number[])[],
     placeOf: (row: number) => string | undefined,
-    counts: (row: number) => boolean = () => true,
+    { counts, periods }: Scope = { counts: () => true, periods: this.#samples.periods },
   ): readonly PlaceFigures[] {
     const groups = byTrial.map((rows) => groupRows(rows, placeOf));
     const names = this.#samples.span === null ? [] : [...new Set(groups.flatMap((group) => [...group.keys()]))];
@@ -218,39 +247,41 @@ class Selection {
       .map((name) => {
         const own = groups.map((group) => group.get(name) ?? []);
         const rows = own.flat().filter(counts);
-        const gaps = own.flatMap((some) => this.#findGaps(some));
+        const outages = own.flatMap((some) => this.#findOutages(some));
         const latency = measureLatency(this.#samples, rows.filter(this.#isOwn));
-        return { name, ...this.#measureService(rows, gaps), latency };
+        return { name, ...this.#measureService(rows, outages, periods), latency };
       });
   }
 
-  #measureService(rows: readonly number[], gaps: readonly TimeRange[]): Service {
-    const { span, result, isRejected, unsent, startMs } = this.#samples;
-    const unpaced = this.#trials.flatMap(({ trial }) => (trial.isFullSpeed ? trial : []));
-    let [served, due] = [0, 0];
-    for (const row of unsent === null ? [] : rows) {
-      if (result[row] === UNMEASURED || overlapsAny(unpaced, startMs[row]!, startMs[row]!)) continue;
-      due += unsent![this.#kind][row]! + Number(this.#isOwn(row) && isRejected[row] === 0);
-      served += Number(this.#isOwn(row) && result[row] === SERVED);
-    }
-    return {
-      availability: due === 0 ? null : served / due,
-      longestOutageMs: span === null || gaps.length === 0 ? null : findLongest(gaps),
-    };
+  #measureService(rows: readonly number[], outages: readonly TimeRange[], periods: readonly TimeRange[]): Service {
+    if (periods.length === 0 || !rows.some(this.#isOwn)) return { availability: null, longestOutageMs: null };
+    const availability = 1 - sumLengths(intersectRanges(outages, periods)) / sumLengths(periods);
+    return { availability, longestOutageMs: findLongest(outages) };
   }
 
-  /** Without start-up. */
   #findGaps(rows: readonly number[]): readonly Gap[] {
+    return this.#dropStartUp(findGaps(this.#samples, rows, this.#isOwn));
+  }
+
+  /** Without those that the machine explains, as in `blameMachine`. */
+  #findOutages(rows: readonly number[]): readonly Gap[] {
+    const late = readRunRecord(this.#history)?.late ?? [];
+    const options = { node: columnsOf(this.#history).node, stallMs: this.#stallMs };
+    const outages = this.#dropStartUp(findOutages(this.#samples, rows.filter(this.#isOwn), options));
+    return outages.filter((outage) => 2 * measureLateness(late, outage) <= lengthOf(outage));
+  }
+
+  #dropStartUp(gaps: readonly Gap[]): readonly Gap[] {
     const beginMs = this.#samples.span?.fromMs ?? Infinity;
-    return findGaps(this.#samples, rows, this.#isOwn).flatMap((gap) =>
-      gap.fromMs >= beginMs ? gap : gap.toMs > beginMs ? { ...gap, fromMs: beginMs } : [],
-    );
+    return gaps.flatMap((gap) => (gap.fromMs >= beginMs ? gap : gap.toMs > beginMs ? { ...gap, fromMs: beginMs } : []));
   }
 
   #overlaps(row: number, periods: readonly TimeRange[]): boolean {
     return overlapsAny(periods, this.#samples.startMs[row]!, this.#samples.endMs[row]!);
   }
 }
+
+const sumLengths = (ranges: readonly TimeRange[]): number => ranges.reduce((ms, one) => ms + lengthOf(one), 0);
 
 const findLongest = (ranges: readonly TimeRange[]): number =>
   ranges.reduce((ms, one) => Math.max(ms, lengthOf(one)), 0);

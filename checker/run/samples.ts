@@ -71,7 +71,7 @@ const TIMEOUT = /time-?out|timed|no-quorum|partial/i;
 const PAUSED = /^(?:unreachable|not-leader|reset|crash)$/;
 const PAUSE_MS = 200;
 /** A failure after this long counts as a timeout in the latency, whatever its error is called. */
-const TIMEOUT_MIN_MS = 200;
+export const TIMEOUT_MIN_MS = 200;
 const CONNECTION_REFUSED = /^unreachable:.*refused/i;
 
 function classifyResult({ type, f, names, completed, errors }: OperationColumns, row: number, ms: number): number {

@@ -4,7 +4,7 @@ import { describeVerdict, isEvidence, nameProperty, type RunVerdict } from "../.
 import type { CompletionDetails, Coverage } from "../../checker/run/completion.js";
 import { describeLostWrites } from "../../checker/run/lost-writes.js";
 import { OPERATION_KINDS, type PerformanceDetails } from "../../checker/run/performance-details.js";
-import { describeAvailability, describeFigures } from "../../checker/run/performance-text.js";
+import { describeAvailability, describeFigures, describeUnsent } from "../../checker/run/performance-text.js";
 import { hasAllowedExits } from "../../checker/run/survival.js";
 import { findDetails, hasThrown } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
@@ -82,6 +82,7 @@ function formatMeasurements(verdict: RunVerdict, columns: number): readonly stri
       const figures = statistics[kind];
       return figures === null ? [] : field(`${kind}s`, describeFigures(figures));
     }),
+    ...field("not sent", describeUnsent(statistics)),
   ];
 }
 

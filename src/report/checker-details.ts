@@ -10,7 +10,6 @@ import type { Json } from "../../checker/history/event.js";
 import type { ConvergenceDetails } from "../../checker/run/convergence-details.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import type { LinearizabilityDetails } from "../../checker/linearizability/details.js";
-import type { PerformanceDetails } from "../../checker/run/performance-details.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
 import type { RunVerdict } from "./report-input.js";
 import type { SurvivalDetails } from "../../checker/run/survival.js";
@@ -21,7 +20,6 @@ export interface CheckerDetails {
   readonly fresh: Pick<StalenessDetails, keyof z.output<typeof staleness>> | null;
   readonly converges: ConvergenceDetails | null;
   readonly survived: Pick<SurvivalDetails, "crashes"> | null;
-  readonly statistics: PerformanceDetails | null;
   readonly consistency: z.output<typeof consistency> | null;
   readonly intact: { readonly shapes: readonly string[] } | null;
   readonly lostWrites: RunVerdict["lostWrites"];
@@ -35,7 +33,6 @@ export const readCheckerDetails = memoize((verdict: Pick<RunVerdict, "verdicts" 
     fresh: staleness.safeParse(details("fresh")).data ?? null,
     converges: convergence.safeParse(details("converges")).data ?? null,
     survived: survival.safeParse(details("survived")).data ?? null,
-    statistics: performanceSchema.safeParse(details("statistics")).data ?? null,
     consistency: consistency.safeParse(details("consistency")).data ?? null,
     intact: z.object({ shapes: z.array(z.string()) }).safeParse(details("intact")).data ?? null,
     lostWrites: verdict.lostWrites,
@@ -192,40 +189,6 @@ export const latencySchema = z.object({
   p99: latencyValue,
   max: latencyValue,
   mean: latencyValue,
-});
-const measured = z.number().nullable();
-const timeRange = z.object({ fromMs: z.number(), toMs: z.number() });
-const figures = z.object({
-  durationMs: measured,
-  ok: z.number(),
-  fail: z.number(),
-  info: z.number(),
-  rejected: z.number(),
-  unsent: measured,
-  throughput: measured,
-  latency: latencySchema.nullable(),
-  availability: measured,
-  longestOutageMs: measured,
-});
-const service = z.object({ name: z.string(), availability: measured, longestOutageMs: measured });
-const places = z.array(service.extend({ latency: latencySchema.nullable() }));
-const kindFigures = figures.extend({
-  duringFaults: figures.nullable(),
-  outsideFaults: figures.nullable(),
-  outages: z.array(timeRange),
-  trials: z.array(service.extend({ nodes: places })),
-  nodes: places,
-  datacenters: places,
-  windows: z.array(timeRange.extend({ latency: latencySchema })),
-});
-const faultImpact = z.object({ outageMs: z.number(), recoveryMs: measured }).nullable();
-
-const performanceSchema: z.ZodType<PerformanceDetails> = z.object({
-  span: timeRange.nullable(),
-  read: kindFigures.nullable(),
-  write: kindFigures.nullable(),
-  faults: z.array(timeRange.extend({ id: z.string(), f: z.string(), read: faultImpact, write: faultImpact })),
-  errors: z.record(z.string(), z.number()),
 });
 
 const counts = z.record(z.string(), z.number());

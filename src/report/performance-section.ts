@@ -10,7 +10,13 @@ import {
   type PlaceFigures,
   type Service,
 } from "../../checker/run/performance-details.js";
-import { describeFigures, FEW_SAMPLES_NOTE, formatLatency, NOT_MEASURED } from "../../checker/run/performance-text.js";
+import {
+  describeFigures,
+  describeUnsent,
+  FEW_SAMPLES_NOTE,
+  formatLatency,
+  NOT_MEASURED,
+} from "../../checker/run/performance-text.js";
 import { formatDuration, formatNumber, formatPercent, formatRate, truncate } from "./chart/format.js";
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
 import { OUTCOMES, PERCENTILES } from "./plot-legend.js";
@@ -29,12 +35,13 @@ export function renderPerformance(details: PerformanceDetails): { readonly plots
       ? EMPTY_HTML
       : renderTable(
           title,
-          ["Served", "Longest outage", ...STATISTICS],
+          ["Available", "Longest outage", ...STATISTICS],
           kinds.flatMap(({ name, figures }) => of(figures).map((place) => listPlace(name, place))),
         );
   const plots = html`<section id="performance" aria-labelledby="performance-title">
 <div class="bar"><h2 id="performance-title">Latency and availability</h2><output id="plots-range"></output><span class="grow"></span><span class="group" role="group" aria-label="Zoom of the plots" id="plots-zoom"></span></div>
 <ul class="legend">${OUTCOMES.filter(({ name }) => hasDueTimes || name !== "not sent").map(({ name, colour, symbol }) => html`<li><span class="swatch ${colour}" data-symbol="${symbol}"></span>${name}</li>`)}${PERCENTILES.map(({ name, colour }) => html`<li><span class="swatch rule ${colour}"></span>${name}</li>`)}<li><span class="swatch rule dashed"></span>at least, because of timeouts</li></ul>
+<p class="note">${describeUnsent(details) && `Not sent: ${describeUnsent(details)}`}</p>
 <div id="plots">${kinds.map(
     ({ kind, name, figures }) =>
       html`<h3>${name} <span class="note">${describeFigures(figures)}</span></h3><div id="${kind}-latency" class="latency" role="img" aria-label="Latency of ${kind}s over time"></div><div id="${kind}-throughput" class="throughput" role="img" aria-label="${name} per second over time"></div>`,
@@ -44,14 +51,25 @@ export function renderPerformance(details: PerformanceDetails): { readonly plots
 ${kinds.map(({ name, figures }) => renderTrials(name, figures))}
 ${renderTable(
   "During and outside faults",
-  ["Time", "Served", "Longest outage", ...STATISTICS, "Throughput", "OK", "Rejected", "Failed", "Unknown", "Not sent"],
+  [
+    "Time",
+    "Available",
+    "Longest outage",
+    ...STATISTICS,
+    "Throughput",
+    "OK",
+    "Rejected",
+    "Failed",
+    "Unknown",
+    "Not sent",
+  ],
   kinds.flatMap(({ name, figures }) => [
     ...listPeriod(name, figures),
     ...listPeriod(`${name} during faults`, figures.duringFaults),
     ...listPeriod(`${name} outside faults`, figures.outsideFaults),
   ]),
 )}
-<p class="note">&gt; falls among timeouts, or the next fault came first. ${FEW_SAMPLES_NOTE}. Served: the share of the due operations that succeeded, without rejected ones. Outage: a time without a success. Not sent: due, but no client was free. An operation counts for every fault that it overlaps. What kvtest reads back after a trial is not included.</p>
+<p class="note">An outage is a time in which no node served, and “available” is the share of the time without one. An operation is not sent if no client is free when it is due. &gt; means “at least”: operations timed out, or the next fault began before the database had recovered. ${FEW_SAMPLES_NOTE}.</p>
 ${renderTable(
   "By fault",
   ["Began", "Lasted", ...kinds.flatMap(({ name }) => [`${name}: outage`, `${name}: time to recover`])],
@@ -103,12 +121,14 @@ const listPlace = (kind: string, { name, longestOutageMs, availability, latency 
 function renderTrials(kind: string, { trials, nodes }: KindFigures): Html {
   const names = nodes.slice(0, NODES_MAX).map(({ name }) => name);
   const format = (service: Service | undefined): string =>
-    service === undefined
+    service === undefined || service.longestOutageMs === null
       ? "not asked"
-      : `${service.availability === null ? "" : `${formatPercent(service.availability)}, `}${orUnmeasured(service.longestOutageMs, formatDuration)}`;
+      : service.longestOutageMs === 0
+        ? "none"
+        : formatDuration(service.longestOutageMs);
   return renderTable(
-    `${kind} by trial: served, longest outage`,
-    ["All nodes", ...names.map((name) => truncate(name, 20))],
+    `${kind} by trial: longest outage`,
+    ["Database", ...names.map((name) => truncate(name, 20))],
     (trials.length < 2 ? [] : trials).map((trial) => [
       truncate(trial.name, 60),
       format(trial),

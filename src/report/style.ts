@@ -80,7 +80,6 @@ h1 span span{font-weight:700}
 .trials th,.trials td{padding:3px 10px 3px 0;border-bottom:1px solid var(--line);white-space:normal;overflow-wrap:normal;vertical-align:top}
 .trials thead th{vertical-align:bottom}
 .trials tbody th{color:var(--ink);min-width:9em}
-.trials td:last-child{white-space:nowrap}
 .trials td.invalid{font-weight:700}
 .glyph{flex:none;width:13px;height:13px;align-self:center}
 .glyph circle,.glyph .face{fill:currentColor;stroke:none}

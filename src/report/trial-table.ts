@@ -2,12 +2,13 @@
 
 import { formatNumber } from "../../checker/base/text.js";
 import { nameProperty } from "../../checker/judge.js";
-import { OPERATION_KINDS } from "../../checker/run/performance-details.js";
+import type { OperationKind } from "../../checker/run/performance-details.js";
+import { describeTrialService } from "../../checker/run/performance-text.js";
+import { measurePerformance } from "../../checker/run/performance.js";
 import type { ComparisonResult } from "../../checker/run/convergence-details.js";
 import { readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { summarizeFaults } from "../../checker/run/vacuity.js";
 import { type Validity, type Verdict, worstValidity } from "../../checker/verdict.js";
-import { formatDuration } from "./chart/format.js";
 import type { Evidence } from "./symptoms.js";
 import type { PlacedSymptom } from "./violations.js";
 
@@ -17,8 +18,8 @@ export interface TrialTable {
   readonly rows: readonly {
     readonly trial: string;
     readonly cells: readonly { readonly text: string; readonly status: Validity }[];
-    /** The longest of reads and of writes, such as `20 ms, 2.1 s`; empty if that was not measured. */
-    readonly outage: string;
+    /** Such as `yes` or `writes stop`; empty if that was not measured. */
+    readonly available: string;
   }[];
 }
 
@@ -68,6 +69,7 @@ export function tabulateTrials(
     ({ checker, occurrences }) => checker !== "intact" && occurrences.some(({ trial }) => trial !== null),
   );
   const columns = listColumns(located, evidence);
+  const isMeasured = evidence.verdict.verdicts.some(({ checker }) => checker === "statistics");
   const facts = summarizeFaults(history, []);
   const rows = [...new Set(trials.map(({ name }) => name))].map((name) => {
     const runs = trials.filter((trial) => trial.name === name);
@@ -84,19 +86,15 @@ export function tabulateTrials(
       if (status === "valid" || isEarlier || (all.length > 0 && all.every(({ isComplete }) => isComplete))) return YES;
       return column === KEPT && compared.length > 0 ? judgeLosses(compared) : UNDECIDED;
     };
-    const outages = OPERATION_KINDS.map((kind) => {
-      const known = (details.statistics?.[kind]?.trials ?? []).flatMap((one) =>
-        one.name === name ? (one.longestOutageMs ?? []) : [],
-      );
-      return known.length === 0 ? "-" : formatDuration(Math.max(...known));
-    });
+    const listServices = (kind: OperationKind) =>
+      measurePerformance(history)[kind]?.trials.filter((one) => one.name === name) ?? [];
     const own = facts.filter(({ index }) => isWithin(index));
     const hasNoEffect = own.length > 0 && own.every(({ effective }) => effective === false);
     const remarks = [...new Set(runs.flatMap(describeCast)), ...(hasNoEffect ? ["no effect"] : [])];
     return {
       trial: remarks.length === 0 ? name : `${name} (${remarks.join(", ")})`,
       cells: columns.map(judgeCell),
-      outage: outages.every((text) => text === "-") ? "" : outages.join(", "),
+      available: isMeasured ? describeTrialService(listServices("read"), listServices("write")) : "",
     };
   });
   // A node may pass a read on to another, so equal answers do not show that their own copies are equal.
@@ -160,17 +158,17 @@ function listColumns(located: readonly PlacedSymptom[], evidence: Evidence): rea
 
 /** The heading and the rows as text. */
 export function listTableCells({ columns, rows }: TrialTable): readonly (readonly string[])[] {
-  const hasOutages = rows.some(({ outage }) => outage !== "");
+  const isMeasured = rows.some(({ available }) => available !== "");
   return [
     [
       "trial",
       ...columns.map(({ name, isRequired }) => (isRequired ? name : `${name}*`)),
-      ...(hasOutages ? ["outage: reads, writes"] : []),
+      ...(isMeasured ? ["available"] : []),
     ],
-    ...rows.map(({ trial, cells, outage }) => [
+    ...rows.map(({ trial, cells, available }) => [
       trial,
       ...cells.map(({ text }) => text),
-      ...(hasOutages ? [outage] : []),
+      ...(isMeasured ? [available] : []),
     ]),
   ];
 }

@@ -156,13 +156,13 @@ function measureKind(
   const figures = selection.measure(during);
   if (figures === null) return undecided(noPeriod);
   const { ok, fail, info, unsent, latency } = figures;
-  if (metric === "unsent" || metric === "availability") {
+  if (metric === "availability") return compare(limit, figures.availability ?? notMeasured);
+  if (metric === "unsent") {
     if (unsent === null) return undecided(`${notMeasured}: the history has no due times`);
     if (f !== undefined) return undecided("unsent operations are counted only as reads and writes");
-    if (metric === "availability") return compare(limit, figures.availability ?? notMeasured);
     return compare(limit, ok + fail + info + unsent === 0 ? notMeasured : unsent / (ok + fail + info + unsent));
   }
-  if (metric === "outage") return compare(limit, figures.longestOutageMs ?? notMeasured);
+  if (metric === "outage") return compare(limit, figures.longestGapMs ?? notMeasured);
   if (metric === "throughput") return compare(limit, figures.throughput ?? notMeasured);
   if (latency === null) return undecided(`${notMeasured}: none succeeded or timed out`);
   const { ms, isLowerBound, hasFewSamples } = latency[metric];

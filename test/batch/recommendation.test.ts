@@ -89,8 +89,8 @@ test("quorums that do not overlap are not recommended, although no stale read wa
   ]);
   expect(text).toBe(
     "Use R=2 W=2. R=2 W=2 (reads ask 2 of 3 replicas, writes wait for 2 of 3 replicas) guarantees fresh reads (R + W > N, if clocks agree) and durable writes (each write is on 2 disks, if clocks agree). " +
-      "Its cost: in the median, a write takes 6.0 ms (2.0 ms with R=1 W=1) and a read takes 1.0 ms. During kill, 80.0 % of writes and 100 % of reads were served. " +
-      "R=3 W=1 (reads ask 3 of 3 replicas, writes wait for 1 of 3 replicas) was more available: 100 % of reads and writes were served, but lost writes are not ruled out (not seen in 1,000 writes).",
+      "Its cost: in the median, a write takes 6.0 ms (2.0 ms with R=1 W=1) and a read takes 1.0 ms. During kill, writes were available 80.0 % of the time, and reads 100 %. " +
+      "R=3 W=1 (reads ask 3 of 3 replicas, writes wait for 1 of 3 replicas) was more available: reads and writes were available 100 % of the time, but lost writes are not ruled out (not seen in 1,000 writes).",
   );
 });
 

@@ -75,7 +75,7 @@ test("the summary of a valid run shows the model, the operations and the faults"
   expect(summarize({ history, verdict })).toBe(`VALID  linearizable
 1 ok read, 1 ok write; no fault was planned.
 
-  service    Writes: longest outage 5.0 ms. Reads: longest outage 5.0 ms.
+  service    Reads and writes were always available.
   reads      1 ok (83.3/s); p50 5.0 ms*, p99 5.0 ms* (* too few samples)
   writes     1 ok (83.3/s); p50 5.0 ms*, p99 5.0 ms* (* too few samples)`);
 });

@@ -153,6 +153,35 @@ function findGaps({ span }: Run, kind: Kind, calls: readonly Call[]) {
   });
 }
 
+/** Of one trial. */
+function findOutages(run: Run, kind: Kind, calls: readonly Call[], stallMs: number): Range[] {
+  const own = calls.filter((call) => call.kind === kind && call.result !== "mismatch" && call.result !== "conflict");
+  const gapsOf = (some: readonly Call[]) => findGaps({ ...run, span: [0, 0] }, kind, some);
+  const atNode = (node: string | undefined) => own.filter(({ completion }) => completion.node === node);
+  const nodes = distinct(own.map(({ completion }) => completion.node));
+  const stalls = nodes
+    .flatMap((node) => gapsOf(atNode(node)))
+    .filter((gap) => !gap.isOpen && length([gap.range]) >= stallMs);
+  const outages: Range[] = [];
+  let stalledUntil = 0;
+  for (const { range, hasFailure, isOpen } of gapsOf(own)) {
+    const end = range[1];
+    if (!hasFailure && length([range]) < stallMs) continue;
+    const serving = nodes.filter((node) => {
+      const ends = (isServed: boolean) =>
+        atNode(node).flatMap(({ result, to }) => ((result === "served") === isServed ? to : []));
+      const lastSuccess = Math.max(-1, ...ends(true).filter((to) => isOpen || to < end));
+      return lastSuccess >= stalledUntil && !ends(false).some((to) => lastSuccess < to && to <= end);
+    });
+    const ending = own.find(({ result, to }) => result === "served" && to === end)?.completion.node;
+    const wasKeptWaiting = stalls.some((stall) => stall.range[1] === end);
+    const hasStalled = !isOpen && length([range]) >= stallMs && (wasKeptWaiting || !serving.includes(ending));
+    if (hasStalled) stalledUntil = end;
+    if (hasStalled || (hasFailure && serving.length === 0)) outages.push(range);
+  }
+  return common(outages, [[run.span[0], Infinity]]);
+}
+
 const longest = (ranges: readonly Range[]): number | null =>
   ranges.length === 0 ? null : Math.max(...ranges.map(([from, to]) => to - from));
 
@@ -183,15 +212,31 @@ function recountKind(run: Run, kind: Kind) {
   const rangesOf = (some: ReturnType<typeof gapsOf>) => some.map(({ range }) => range);
   const gaps = gapsOf(() => true);
   const unsentOf = (some: readonly Call[]) => sum(some.map((call) => (run.measured.has(call) ? call.unsent[kind] : 0)));
-  const shareOf = (some: readonly Call[]): number | null => {
-    const results = some.filter((call) => call.kind === kind && run.measured.has(call)).map(({ result }) => result);
-    const due = unsentOf(some) + results.filter((result) => result !== "mismatch" && result !== "conflict").length;
-    return due === 0 ? null : results.filter((result) => result === "served").length / due;
-  };
+  const cut = (isInside: boolean) =>
+    common(
+      pieces(
+        span,
+        run.faults.map(({ range }) => range),
+        isInside,
+      ),
+      run.periods,
+    );
+  const faulty = cut(true);
+  const served = calls.filter(({ result }) => result === "served");
+  const calm = served.filter((call) => !touches({ ...call, to: call.from }, faulty));
+  const usual = (calm.length > 0 ? calm : served).map(took);
+  const stallMs = Math.max(200, usual.length === 0 ? 0 : 10 * rank(usual, 50));
+  const outagesOf = (isIn: (call: Call) => boolean, some = trials) =>
+    some.flatMap(({ withRecovery }) => findOutages(run, kind, withRecovery.filter(isIn), stallMs));
+  const outages = outagesOf(() => true);
+  const serviceOf = (some: readonly Call[], down: readonly Range[], periods: readonly Range[]) =>
+    some.some((call) => call.kind === kind)
+      ? { availability: 1 - length(common(down, periods)) / length(periods), longestOutageMs: longest(down) ?? 0 }
+      : { availability: null, longestOutageMs: null };
   const recountPeriods = (
     periods: readonly Range[],
     isIn: (call: Call) => boolean,
-    outages = common(rangesOf(gaps), periods),
+    clip = (ranges: readonly Range[]): readonly Range[] => common(ranges, periods),
   ) => {
     if (periods.length === 0) return null;
     const some = calls.filter(isIn);
@@ -208,14 +253,15 @@ function recountKind(run: Run, kind: Kind) {
       unsent: unsentOf(run.calls.filter(isIn)),
       throughput: (1000 * done.length) / length(periods),
       latency: timeOf(some),
-      availability: shareOf(run.calls.filter(isIn)),
-      longestOutageMs: longest(outages),
+      longestGapMs: longest(clip(rangesOf(gaps))),
+      ...serviceOf(some, clip(outages), periods),
     };
   };
   const recountPlaces = (
     placeOf: (call: Call) => string | undefined,
     some = trials,
     counts: (call: Call) => boolean = () => true,
+    periods = run.periods,
   ) => {
     const involved = some
       .flatMap(({ withRecovery }) => withRecovery)
@@ -224,37 +270,33 @@ function recountKind(run: Run, kind: Kind) {
       .sort()
       .map((name) => {
         const own = involved.filter((call) => placeOf(call) === name && counts(call));
-        const longestOutageMs = longest(rangesOf(gapsOf((call) => placeOf(call) === name, some)));
-        return { name, availability: shareOf(own), longestOutageMs, latency: timeOf(own) };
+        const down = outagesOf((call) => placeOf(call) === name, some);
+        return { name, ...serviceOf(own, down, periods), latency: timeOf(own) };
       });
   };
   const nodeOf = ({ completion }: Call) => completion.node;
-  const cut = (isInside: boolean) =>
-    common(
-      pieces(
-        span,
-        run.faults.map(({ range }) => range),
-        isInside,
-      ),
-      run.periods,
-    );
-  const faulty = cut(true);
   const width = length([span]) / 60;
   const figures = {
-    ...recountPeriods(run.periods, () => true, rangesOf(gaps))!,
+    ...recountPeriods(
+      run.periods,
+      () => true,
+      (ranges) => ranges,
+    )!,
     duringFaults: recountPeriods(faulty, (call) => touches(call, faulty)),
     outsideFaults: faulty.length === 0 ? null : recountPeriods(cut(false), (call) => !touches(call, faulty)),
-    outages: rangesOf(
-      gaps.filter(({ range, hasFailure }) => hasFailure && length([range]) >= length([span]) / 100),
-    ).map(toTimes),
+    outages: outages.filter((range) => length([range]) >= length([span]) / 100).map(toTimes),
     trials: trials.map((trial) => {
       const own = common(faulty, [trial.range]);
       const counts = (call: Call): boolean => own.length === 0 || touches(call, own);
+      const periods = own.length > 0 ? own : common(run.periods, [trial.range]);
+      const down = outagesOf(() => true, [trial]);
       return {
         name: trial.name,
-        availability: shareOf(trial.calls.filter(counts)),
-        longestOutageMs: longest(rangesOf(gapsOf(() => true, [trial]))),
-        nodes: recountPlaces(nodeOf, [trial], counts),
+        ...serviceOf(trial.withRecovery.filter(counts), down, periods),
+        hasStopped: own.some(([a, b]) =>
+          down.some(([from, to]) => from < (a + b) / 2 && to > (a + b) / 2 && to > b - 200),
+        ),
+        nodes: recountPlaces(nodeOf, [trial], counts, periods),
       };
     }),
     nodes: recountPlaces(nodeOf),
@@ -274,7 +316,13 @@ function recountKind(run: Run, kind: Kind) {
       end,
       ...rangesOf([...own, ...overlapping(ofClients).filter(({ isOpen }) => !isOpen)]).map(([, to]) => to),
     );
-    const outageMs = longest(common(rangesOf(own), [[begin, next]])) ?? 0;
+    const outageMs =
+      longest(
+        common(
+          outages.filter(([from, to]) => from <= end && begin < to),
+          [[begin, next]],
+        ),
+      ) ?? 0;
     const [disturbed] = pieces(
       [end, served],
       run.faults.map(({ range }) => range),
@@ -360,6 +408,7 @@ export function recountFigures(dir: string): readonly string[] {
         read: kinds.read.impacts[i],
         write: kinds.write.impacts[i],
       })),
+      lateMs: 0,
       errors: Object.fromEntries(errors.map((name) => [name, errors.filter((error) => error === name).length])),
     }),
   );
@@ -386,14 +435,19 @@ export function recountFigures(dir: string): readonly string[] {
     const { figures } = kinds[kind];
     const name = kind === "read" ? "Reads" : "Writes";
     const { ok, fail, rejected, info, unsent, throughput, latency, availability, longestOutageMs } = figures;
-    const others = Object.entries({ rejected, failed: fail - rejected, unknown: info, "not sent": unsent });
+    const others = Object.entries({ rejected, failed: fail - rejected, unknown: info });
     const counts = others.map(([what, count]) => (count === 0 ? "" : `, ${formatNumber(count)} ${what}`)).join("");
     const [p50, , p99] = showLatency(latency);
     const line = `${formatNumber(ok)} ok (${formatRate(throughput)})${counts}; ${latency === null ? "latency not measured" : `p50 ${p50}, p99 ${p99}`}`;
-    const service = `${formatPercent(availability!)} served, longest outage ${formatDuration(longestOutageMs!)}`;
+    const downMs = Math.max((1 - availability!) * figures.durationMs, longestOutageMs!);
+    const service = longestOutageMs === 0 ? "always available" : `unavailable for ${formatDuration(downMs)}`;
+    const allUnsent = kinds.read.figures.unsent + kinds.write.figures.unsent;
     for (const text of [terminal, page]) {
       expect(text.toLowerCase(), dir).toContain(squeeze(`${kind}s ${line}`));
-      expect(text, dir).toContain(squeeze(`${name}: ${service}`));
+      expect(text.toLowerCase().replace("reads and writes were", `${kind}s were`), dir).toContain(
+        squeeze(`${kind}s were ${service}`),
+      );
+      if (allUnsent > 1) expect(text, dir).toContain(` ${formatNumber(allUnsent)} operations found no free client`);
     }
     for (const [period, one] of [
       ["", figures],
@@ -417,10 +471,17 @@ export function recountFigures(dir: string): readonly string[] {
         ...showLatency(place.latency),
       );
     for (const trial of figures.trials.length > 1 ? figures.trials : [])
-      expectRow(trial.name, `${formatPercent(trial.availability!)}, ${formatDuration(trial.longestOutageMs!)}`);
+      expectRow(
+        trial.name,
+        trial.longestOutageMs === null
+          ? "not asked"
+          : trial.longestOutageMs === 0
+            ? "none"
+            : formatDuration(trial.longestOutageMs),
+      );
     const facts = {
       outage: figures.outages.length > 0,
-      "partial outage": figures.outages.length === 0 && availability! < 1,
+      "partial outage": availability === 1 && figures.nodes.some((node) => node.longestOutageMs !== 0),
       "several trials": figures.trials.length > 1,
       unsent: unsent > 0,
       timeout: latency?.max.isLowerBound,

@@ -4,14 +4,20 @@ import { tabulateTrials } from "../../src/report/trial-table.js";
 
 const note = (f: string, value: unknown = null) => ({ process: "nemesis", type: "info", f, phase: "run", value });
 
-/** The only row of a run with two trials of the same name, and these outages of writes. */
+/** The only row of a run with trials of the same name. In each, a write fails, and the next succeeds so many ms after it began. */
 function tabulate(casts: readonly (object | undefined)[], outagesMs: readonly number[]) {
-  const name = "leader down";
-  const lines = [note("start", {}), ...casts.flatMap((cast) => [note("trial", { name, cast }), note("reverted")])];
-  const history = pairEvents(lines.map((line, index) => ({ index, time: index * 1e8, ...line })) as never);
-  const trials = outagesMs.map((longestOutageMs) => ({ name, longestOutageMs }));
-  const verdict = { verdicts: [], claims: [], lostWrites: null };
-  return tabulateTrials([], { history, verdict, details: { statistics: { write: { trials } } } } as never, () => false)
+  const write = (type: string) => ({ process: 0, type, f: "write", key: "k", value: 1 });
+  const lines = casts.flatMap((cast, i) => {
+    const afterMs = [0, 1, 2, 10, 11, 12, 10 + (outagesMs[i] ?? 5), 1000];
+    const writes = ["invoke", "ok", "invoke", "fail", "invoke", "ok"].map(write);
+    return [note("trial", { name: "leader down", cast }), ...writes, note("reverted")].map((line, j) => ({
+      ...line,
+      time: (2000 * i + afterMs[j]!) * 1e6,
+    }));
+  });
+  const events = [{ ...note("start", {}), time: 0 }, ...lines].map((line, index) => ({ index, ...line }));
+  const verdict = { verdicts: [{ checker: "statistics" }], claims: [], lostWrites: null };
+  return tabulateTrials([], { history: pairEvents(events as never), verdict, details: {} } as never, () => false)
     ?.rows[0];
 }
 
@@ -20,7 +26,7 @@ test("a trial that ran twice shows the longer of its outages", () => {
     [10, 900],
     [900, 10],
   ])
-    expect(tabulate([undefined, undefined], outagesMs)?.outage).toMatch(/^-, 900\sms$/);
+    expect(tabulate([undefined, undefined], outagesMs)?.available).toMatch(/^writes after 900\sms$/);
 });
 
 test("a row names each node that had the role, and says so if none was found", () => {

@@ -64,6 +64,10 @@ test("a limit that names neither reads nor writes must hold for each", () => {
   expect(measure("outage < 21ms")).toEqual([false, 60]);
 });
 
+test("availability needs no due times", () => {
+  expect(measure("availability of writes > 99 %")).toEqual([true, 1]);
+});
+
 test("stale reads are measured", () => {
   expect(measure("stale reads < 50 %")).toEqual([false, 0.5]);
   expect(measure("inversions < 1 %")).toEqual([true, 0]);
@@ -80,7 +84,6 @@ test("a limit is undecided when there was nothing to measure", () => {
     "lost writes = 0",
     "unsent < 1 %",
     "outage of writes < 1s during partition",
-    "availability of reads > 1 %",
     "availability of writes > 1 % during partition",
   ]) {
     expect(measure(text), text).toEqual([null, null]);

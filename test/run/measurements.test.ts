@@ -4,6 +4,8 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
+import type { PerformanceDetails } from "../../checker/run/performance-details.js";
+import { findDetails } from "../../checker/verdict.js";
 import { readCheckerDetails } from "../../src/report/checker-details.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
@@ -15,8 +17,9 @@ afterAll(() => rmSync(dir, { recursive: true, force: true }));
 async function simulate(options: string, ...more: readonly string[]) {
   const { stdout } = await kvtestHere(["run", "--simulate", "--seed", "1", ...options.split(" "), ...more], dir);
   const verdict = JSON.parse(readFileSync(join(dir, "runs/latest/verdict.json"), "utf8")) as RunVerdict;
-  const { statistics, fresh } = readCheckerDetails(verdict);
-  return { stdout, fresh, ...statistics!, read: statistics!.read!, write: statistics!.write! };
+  const { fresh } = readCheckerDetails(verdict);
+  const statistics = findDetails(verdict.verdicts, "statistics") as PerformanceDetails;
+  return { stdout, fresh, ...statistics, read: statistics.read!, write: statistics.write! };
 }
 
 const expectWithinTenth = (value: number | null | undefined, expected: number): void => {
@@ -40,14 +43,14 @@ test.each([
   for (const ms of [write.longestOutageMs, faults[0]?.write?.outageMs])
     expect(Math.abs(ms! - 3000)).toBeLessThan(300 + 3000 / rate);
   expect(Math.abs(write.availability! - 0.5)).toBeLessThan(0.05 + 1 / Math.sqrt(2 * rate));
-  // A client that waits for its write sends no read.
-  if (clients >= 10) expect(read.availability).toBeGreaterThan(0.99);
+  expect(read.availability).toBe(1);
 });
 
 test("it also does without a rate, but then nothing is due", async () => {
   const { write } = await simulate("--rate max --concurrency 2", ...OUTAGE);
   expectWithinTenth(write.longestOutageMs, 3000);
-  expect(write).toMatchObject({ unsent: null, availability: null });
+  expectWithinTenth(write.availability, 0.5);
+  expect(write.unsent).toBeNull();
 });
 
 test("while writes are blocked, reads keep their rate and the writes that were due are counted", async () => {
@@ -56,7 +59,37 @@ test("while writes are blocked, reads keep their rate and the writes that were d
   expectWithinTenth(write.ok + write.fail + write.info + write.unsent!, 6 * 200);
   expect(write.duringFaults?.latency?.p50).toMatchObject({ isLowerBound: true });
   expect(write.latency?.p95).toMatchObject({ isLowerBound: true });
-  expect(stdout).toContain(" % served, longest outage 3.0");
+  expect(stdout).toContain("Writes were unavailable for 3.0");
+  expect(stdout).toMatch(/not sent +[\d,]+ operations found no free client/);
+});
+
+/** The last column of the table of trials. */
+async function listAvailable(options: string, trials: string): Promise<readonly string[]> {
+  const { stdout } = await simulate(`--nodes 3 --rate 100 --nemesis partition,kill ${options}`, "--trials", trials);
+  const rows = stdout.split("\n").filter((line) => /^(n\d|leader|one follower|majority) /.test(line));
+  return rows.toSorted().map((row) => row.split(/ {2,}/).at(-1)!.replaceAll("\u00a0", " "));
+}
+
+test.each([
+  [1, 1, "yes", "yes"],
+  [2, 2, "reads and writes stop", "yes"],
+  [1, 3, "writes stop", "writes stop"],
+  [3, 1, "reads stop", "reads stop"],
+])("of three replicas with R=%i and W=%i, one is available: %s; two are: %s", async (r, w, withOne, withTwo) => {
+  const store = `--mode quorum --read-quorum ${r} --write-quorum ${w} --set workload.cas=off`;
+  expect(await listAvailable(store, "majority lost,down,isolated")).toEqual([withOne, ...Array(6).fill(withTwo)]);
+});
+
+test("Raft needs an election without its leader, nothing without a follower, and stops without its majority", async () => {
+  const trials = "leader down,leader isolated,majority lost,one follower down";
+  const [down, isolated, ...others] = await listAvailable("--mode raft --set election-timeout=300..600", trials);
+  expect(others).toEqual(["reads and writes stop", "yes"]);
+  for (const text of [down, isolated]) {
+    const ms = Number(/^after (\d+) ms$/.exec(text!)?.[1]);
+    // The last heartbeat came before the fault, and clients need a moment to find the new leader.
+    expect(ms, text).toBeGreaterThan(250);
+    expect(ms, text).toBeLessThan(750);
+  }
 });
 
 test("transactions that only read are still sent while those that write are blocked", async () => {
@@ -118,7 +151,7 @@ test("the first election of a healthy cluster is no outage", async () => {
   const { read, write } = await simulate("--mode raft --time-limit 10 --rate 100");
   for (const figures of [read, write]) {
     expect(figures.availability).toBe(1);
-    expect(figures.longestOutageMs).toBeLessThan(50);
+    expect(figures.longestGapMs).toBeLessThan(50);
     expect(figures.latency?.p99.ms).toBeLessThan(50);
   }
 });

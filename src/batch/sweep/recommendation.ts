@@ -174,12 +174,12 @@ function describeRisks(setting: SettingSummary): string {
 
 function describeAvailability({ read, write }: SettingSummary): string {
   const [writes, reads] = [write, read].map(formatAvailability);
-  if (writes === null) return "the share of served operations was not measured";
-  if (writes === reads) return `${writes} of reads and writes were served`;
-  return `${writes} of writes${reads === null ? "" : ` and ${reads} of reads`} were served`;
+  if (writes === null) return "availability was not measured";
+  if (writes === reads) return `reads and writes were available ${writes} of the time`;
+  return `writes were available ${writes} of the time${reads === null ? "" : `, and reads ${reads}`}`;
 }
 
-/** A setting whose clients are busy sends less, which flatters its latency and lowers its share of served operations. */
+/** A setting whose clients are busy sends less, which flatters its latency. */
 function describeUnequalLoad(settings: readonly SettingSummary[]): readonly string[] {
   const sentBy = ({ read, write }: SettingSummary): number => Math.min(read.sent ?? 1, write.sent ?? 1);
   const [least, most] = [keepLeast(settings, sentBy)[0], keepLeast(settings, (one) => -sentBy(one))[0]];

@@ -21,7 +21,7 @@ export interface MeanLatency {
   readonly samples: number;
 }
 
-/** The share of the due operations that were served: its mean over the runs, and the lowest and highest of them. */
+/** The share of the time without an outage: its mean over the runs, and the lowest and highest of them. */
 export interface Served {
   readonly availability: number | null;
   readonly range?: readonly [number, number];

@@ -80,11 +80,11 @@ export async function renderSweep(report: SweepReport): Promise<string> {
 }
 
 const describeCharts = ({ plan }: SweepReport): string =>
-  `Latencies are without faults, on ${plan.fixed["simulate"] === undefined ? "this machine" : "a simulated network"}. Availability is the share of the due operations that were served, averaged over the runs with faults.`;
+  `Latencies are without faults, on ${plan.fixed["simulate"] === undefined ? "this machine" : "a simulated network"}. Availability is the share of the time without an outage, averaged over the runs with faults.`;
 
 const SETTINGS_NOTE = `Guaranteed: the database's promise or its quorums rule a violation out. Not seen: these runs had none, but others may. A read is stale if it missed an acknowledged write. > marks a percentile among timeouts, ${FEW_SAMPLES_NOTE}.`;
 const TRIALS_NOTE =
-  "The share of the due operations that were served during the faults of each trial; a range if repetitions differ.";
+  "The share of the time without an outage during the faults of each trial; a range if repetitions differ.";
 const FAULTS_NOTE = "Availability and 99th percentile of the latency while the faults were active.";
 const DATACENTERS_NOTE = "Latency (p50 / p99) and availability for the clients in each data centre.";
 
@@ -93,8 +93,8 @@ function renderSettings({ settings, plan, recommendation }: SweepReport): Html {
     ...(isClosedLoop(plan) ? ["Throughput"] : []),
     "Write p50 / p99",
     "Read p50 / p99",
-    "Writes served",
-    "Reads served",
+    "Writes available",
+    "Reads available",
   ];
   const properties = (settings[0]?.properties ?? []).map(({ name }) => ({ title: capitalize(name) }));
   const tags = new Map([

@@ -16,8 +16,8 @@ export function formatSweepTable({ settings, plan }: SweepReport): readonly stri
     ...(isClosedLoop(plan) ? ["ok/s"] : []),
     "write p50/p99",
     "read p50/p99",
-    "writes served",
-    "reads served",
+    "writes available",
+    "reads available",
     ...(settings[0]?.properties ?? []).map(({ name }) => name),
   ];
   const rows = settings.map((one) =>

@@ -3,7 +3,7 @@ import type { FaultEvent, Json, RunEvent } from "../../../checker/history/event.
 import type { History } from "../../../checker/history/operation.js";
 import { quantile, quantiles, sortNumbers } from "../../../checker/quantile.js";
 import { checkPerformance, measurePerformance } from "../../../checker/run/performance.js";
-import { describeAvailability, formatLatency } from "../../../checker/run/performance-text.js";
+import { describeAvailability, describeUnsent, formatLatency } from "../../../checker/run/performance-text.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
 
 // One event is one millisecond.
@@ -60,6 +60,7 @@ describe("what a history does not show is not measured", () => {
       read: null,
       write: null,
       faults: [],
+      lateMs: 0,
       errors: {},
     });
   });
@@ -144,35 +145,41 @@ describe("an outage", () => {
     ]) {
       const given = history([...reads, ...steady(0, 1000), ...down, ...steady(4010, 5000)], partition(999, 3998));
       const { read, write } = measurePerformance(given);
-      expect([read?.longestOutageMs, write?.longestOutageMs]).toEqual([2, 3002]);
+      expect([read?.longestOutageMs, write?.longestOutageMs]).toEqual([0, 3002]);
       expect([write?.duringFaults?.longestOutageMs, write?.outsideFaults?.longestOutageMs]).toEqual([2998, 4]);
       expect(describeService(given)).toMatch(
-        /^Writes: longest outage 3(.0+)? s( \(partition f1\))?. Reads: longest outage 2.0 ms.$/,
+        /^Writes were unavailable for 3.00 s \(partition f1\). Reads were always available.$/,
       );
     }
   });
 
   test("is not a time in which nobody asked", () => {
-    expect(writesOf([...steady(0, 1000), ...steady(9000, 9100)]).longestOutageMs).toBe(2);
+    expect(writesOf([...steady(0, 1000), ...steady(9000, 9100)])).toMatchObject({
+      longestOutageMs: 0,
+      longestGapMs: 2,
+    });
   });
 
-  test("of a store that is always slow is found too", () => {
+  test("is not needed for a long gap in a store that is always slow", () => {
     const slow = [0, 400, 800, 4000, 4400].map((from) => w(from, from + 399, 1, { process: 0 }));
-    expect(writesOf([...slow, w(1200, 3999, 1, { process: 0 })]).longestOutageMs).toBe(2799);
+    expect(writesOf([...slow, w(1200, 3999, 1, { process: 0 })]).longestGapMs).toBe(2799);
   });
 
-  test("of writes includes the time in which they could not be sent, because reads hung", () => {
+  test("of writes is not the time in which they could not be sent because reads hung, but that is a gap", () => {
     const lines = [...steady(0, 1000), r(1000, 3000, 1, { process: 0 }), ...steady(3010, 4000)];
-    expect(measurePerformance(recorded(lines, [[1000, 0, 200]])).write?.longestOutageMs).toBe(2012);
+    expect(measurePerformance(recorded(lines, [[1000, 0, 200]])).write).toMatchObject({
+      longestOutageMs: 0,
+      longestGapMs: 2012,
+    });
   });
 
-  test("does not end with a compare-and-set that fails, and includes endless aborts", () => {
+  test("does not end with a compare-and-set that fails, and endless aborts are a gap", () => {
     const mismatches = steady(1003, 2003, { process: 1, f: "cas", type: "fail", error: "mismatch" });
     const around = [...steady(0, 1000), ...steady(2000, 3000)];
     const aborts = steady(1000, 2000, { type: "fail", error: "conflict" });
     expect(writesOf([...around, ...mismatches, ...steady(1000, 2000, REFUSED)]).longestOutageMs).toBe(1002);
-    expect(writesOf([...around, ...aborts]).longestOutageMs).toBe(1002);
-    expect(writesOf([...around, ...mismatches]).longestOutageMs).toBe(2);
+    expect(writesOf([...around, ...aborts]).longestGapMs).toBe(1002);
+    expect(writesOf([...around, ...mismatches]).longestGapMs).toBe(2);
   });
 
   test.each(["write", "send"])("includes the time in which every %s is refused, whatever the error is called", (f) => {
@@ -208,7 +215,7 @@ describe("an outage", () => {
   });
 });
 
-test("what was served is a share of what was due, for all nodes and for each", () => {
+test("a database is available as long as one node serves, whatever was not sent", () => {
   const n2 = { process: 1, node: "n2" };
   const lines = [
     w(0, 1, 1, { node: "n1" }),
@@ -217,20 +224,34 @@ test("what was served is a share of what was due, for all nodes and for each", (
     ...steady(1013, 1513, { ...n2, ...REFUSED }),
     ...steady(1513, 1613, { ...n2, f: "cas", type: "fail", error: "mismatch" }),
   ];
-  const { availability, nodes } = measurePerformance(recorded(lines, [[1013, 0, 50]])).write!;
-  expect(availability).toBe(300 / 400);
-  expect(nodes).toMatchObject([
-    { name: "n1", availability: 1, longestOutageMs: 2 },
-    { name: "n2", availability: 100 / 200, longestOutageMs: 492 },
-  ]);
-  expect(writesOf(lines).availability).toBeNull();
+  expect(measurePerformance(recorded(lines, [[1013, 0, 50]])).write).toMatchObject({
+    availability: 1,
+    longestOutageMs: 0,
+    unsent: 50,
+    nodes: [
+      { name: "n1", availability: 1, longestOutageMs: 0 },
+      { name: "n2", availability: 1 - 492 / 2001, longestOutageMs: 492 },
+    ],
+  });
+});
+
+test("a wait that the machine explains is no outage, and gets a warning", () => {
+  const run = recorded([...steady(0, 1000), w(1000, 1900, 1, { process: 0 }), ...steady(1910, 3000)], [[1000, 0, 90]]);
+  expect(measurePerformance(run).write?.longestOutageMs).toBe(900);
+  expect(describeUnsent(measurePerformance(run))).not.toContain("Warning");
+  const late = { ...run.run![0]!, f: "late", time: 1900e6, value: { ms: 800 } };
+  const busy = measurePerformance({ ...run, run: [...run.run!, late] });
+  expect(busy.write).toMatchObject({ availability: 1, longestOutageMs: 0 });
+  expect(describeUnsent(busy)).toMatch(
+    /^90 operations .* Warning: this machine was too busy to run kvtest for 800\sms/,
+  );
 });
 
 test("the start-up of a run is left out, unless it reaches a fault", () => {
   const run = recorded([...steady(0, 500, REFUSED), ...steady(500, 3000)], []);
   expect(measurePerformance(run)).toMatchObject({
     span: { fromMs: 502 },
-    write: { availability: 1, longestOutageMs: 2, fail: 50 },
+    write: { availability: 1, longestGapMs: 2, fail: 50 },
   });
   expect(measurePerformance({ ...run, faults: partition(400, 450) }).write?.longestOutageMs).toBe(502);
 });
