@@ -180,10 +180,10 @@ function formatResult(dir: string, report: SweepReport): string {
   const open = report.settings.find(({ unknown }) => report.status === "unknown" && unknown !== null);
   const lines = [
     "",
+    ...formatSweepTable(report, columns),
+    "",
     title,
     ...sentences.flatMap((sentence) => wrap(sentence, columns)),
-    "",
-    ...formatSweepTable(report),
     "",
     ...(open === undefined ? [] : [...wrap(`A run with ${open.name} is unknown: ${open.unknown}`, columns), ""]),
     `  page    ${relativePath(join(dir, SWEEP_FILES.page))}`,

@@ -281,7 +281,7 @@ const listOffered = ({ campaign: { nodes, set = {} } = {}, attach }: DatabaseDef
 function listPromises({ definition: { name, promises = {} }, isBuiltIn }: ChosenDatabase): Guarantees {
   const { registers = isBuiltIn ? "linearizable" : null } = promises;
   const { underFaults = isBuiltIn || registers === "linearizable" } = promises;
-  const reason = `promised by ${name}`;
+  const reason = `${name} promises it`;
   if (!underFaults) return {};
   return registers === "linearizable" ? guaranteeAll(reason) : { durable: reason };
 }

@@ -181,16 +181,6 @@ const survival = z.object({
   ),
 });
 
-const latencyValue = z.object({ ms: z.number(), isLowerBound: z.boolean(), hasFewSamples: z.boolean() });
-export const latencySchema = z.object({
-  samples: z.number(),
-  p50: latencyValue,
-  p95: latencyValue,
-  p99: latencyValue,
-  max: latencyValue,
-  mean: latencyValue,
-});
-
 const counts = z.record(z.string(), z.number());
 const position = index.nullable();
 

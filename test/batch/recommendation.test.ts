@@ -7,6 +7,7 @@ import { recommendSetting } from "../../src/batch/sweep/recommendation.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { summarizeSweep } from "../../src/batch/sweep/summary.js";
 import { renderSweep } from "../../src/batch/sweep/sweep-page.js";
+import { formatSweepTable } from "../../src/batch/sweep/sweep-text.js";
 
 interface Row {
   readonly setting: Setting;
@@ -14,7 +15,9 @@ interface Row {
   readonly stale?: number;
   /** Null: not measured. */
   readonly lost?: number | null;
-  readonly available?: number;
+  /** The trials in which its writes stop. */
+  readonly stops?: readonly string[];
+  readonly trials?: readonly string[];
   readonly run?: Partial<MeasuredRun>;
 }
 
@@ -25,17 +28,21 @@ function plan(source: LoadedTest, setting: Setting) {
   return { config, database: "store", guarantees: database.guarantees(config.nemesis.faults) };
 }
 
-function kindOf(ms: number, availability: number): MeasuredRun["read"] {
+const TRIALS = ["n1 down", "n2 down", "n1 isolated", "majority lost"];
+
+function kindOf(ms: number, stops: readonly string[] = [], trials: readonly string[] = TRIALS): MeasuredRun["read"] {
   const value = { ms, isLowerBound: false, hasFewSamples: false };
-  const latency = { samples: 1000, p50: value, p95: value, p99: value, max: value, mean: value };
+  const latency = { samples: 1000, p50: value, p99: value };
   return {
     ok: 1000,
     throughput: 100,
     latency,
-    latencyInFaults: latency,
-    availability,
     datacenters: [],
-    trials: [],
+    trials: trials.map((name) => ({
+      name,
+      longestOutageMs: stops.includes(name) ? 1500 : 0,
+      hasStopped: stops.includes(name),
+    })),
     sent: 1,
   };
 }
@@ -45,13 +52,13 @@ function sweep(fixed: Setting, rows: readonly Row[], source = REFERENCE_SOURCE) 
   const settings = rows.map(({ setting }) => setting);
   const described = settings.map((setting) => plan(source, { ...fixed, ...setting }));
   const runs = rows.map(
-    ({ ms, stale = 0, lost = 0, available = 1, run }, i): MeasuredRun => ({
+    ({ ms, stale = 0, lost = 0, stops, trials, run }, i): MeasuredRun => ({
       status: "valid",
       checks: [],
       problem: null,
       faults: described[i]!.config.nemesis.faults.length,
-      read: kindOf(1, 1),
-      write: kindOf(ms, available),
+      read: kindOf(1, [], trials),
+      write: kindOf(ms, stops, trials),
       stale: { reads: 1000, count: stale, inversions: 0, maxMs: stale === 0 ? null : 530 },
       lost: lost === null ? null : { count: lost, possibly: 0 },
       config: described[i]!.config,
@@ -66,19 +73,20 @@ function sweep(fixed: Setting, rows: readonly Row[], source = REFERENCE_SOURCE) 
   const recommendation = recommendSetting(summary);
   const text = [`${recommendation.title}.`, ...recommendation.sentences].join(" ").replaceAll("\u00a0", " ");
   const states = summary.settings.map(({ properties }) => properties.map(({ state }) => state).join(", "));
-  return { ...summary, recommendation, text, states };
+  const table = formatSweepTable(summary, 100).join("\n").replaceAll("\u00a0", " ");
+  return { ...summary, recommendation, text, states, table };
 }
 
 const QUORUM = { mode: "quorum", nodes: "3", nemesis: "kill" };
 const quorums = (r: number, w: number): Setting => ({ readQuorum: String(r), writeQuorum: String(w) });
 
 test("quorums that do not overlap are not recommended, although no stale read was seen", () => {
-  const { text, states } = sweep(QUORUM, [
+  const { text, states, table } = sweep(QUORUM, [
     { setting: quorums(1, 1), ms: 2, stale: 158 },
     { setting: quorums(2, 1), ms: 2 },
     { setting: quorums(3, 1), ms: 2 },
-    { setting: quorums(2, 2), ms: 6, available: 0.8 },
-    { setting: quorums(1, 3), ms: 5, available: 0.1 },
+    { setting: quorums(2, 2), ms: 6, stops: ["majority lost"] },
+    { setting: quorums(1, 3), ms: 5, stops: TRIALS },
   ]);
   expect(states).toEqual([
     "violated, not seen",
@@ -88,10 +96,28 @@ test("quorums that do not overlap are not recommended, although no stale read wa
     "guaranteed, guaranteed",
   ]);
   expect(text).toBe(
-    "Use R=2 W=2. R=2 W=2 (reads ask 2 of 3 replicas, writes wait for 2 of 3 replicas) guarantees fresh reads (R + W > N, if clocks agree) and durable writes (each write is on 2 disks, if clocks agree). " +
-      "Its cost: in the median, a write takes 6.0 ms (2.0 ms with R=1 W=1) and a read takes 1.0 ms. During kill, writes were available 80.0 % of the time, and reads 100 %. " +
-      "R=3 W=1 (reads ask 3 of 3 replicas, writes wait for 1 of 3 replicas) was more available: reads and writes were available 100 % of the time, but lost writes are not ruled out (not seen in 1,000 writes).",
+    "Use R=2 W=2. R=2 W=2 (reads ask 2 of 3 replicas, writes wait for 2 of 3 replicas) guarantees fresh reads and durable writes: " +
+      "every read asks a replica that has the latest write, and each write is stored on 2 nodes. " +
+      "This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins. " +
+      "Of the 2 such settings, it is the fastest among those that survive the most failures.",
   );
+  expect(table.split("\n\n")[0]).toBe(`setting  stale reads      lost writes  write   read    survives
+R=1 W=1  15.8 % of reads  not seen     2.0 ms  1.0 ms  one node down, majority lost
+R=2 W=1  not seen         not seen     2.0 ms  1.0 ms  one node down, majority lost
+R=3 W=1  ruled out        not seen     2.0 ms  1.0 ms  one node down, majority lost
+R=2 W=2  ruled out        ruled out    6.0 ms  1.0 ms  one node down
+R=1 W=3  ruled out        ruled out    5.0 ms  1.0 ms  nothing: writes stop`);
+});
+
+test("settings with and without a leader are compared in the trials that both had, whichever node was hit", () => {
+  const { settings } = sweep({ nemesis: "kill" }, [
+    { setting: { mode: "leader" }, ms: 1, trials: ["leader down", "n2 down", "majority lost"], stops: ["leader down"] },
+    { setting: { mode: "abd" }, ms: 2, trials: ["n1 down", "n2 down"] },
+  ]);
+  expect(settings.map(({ trials }) => trials)).toMatchObject([
+    [{ name: "one node down", survives: false }],
+    [{ name: "one node down", survives: true }],
+  ]);
 });
 
 test("a write that waits for no follower is not recommended, and a quorum says what it counts", () => {
@@ -101,14 +127,20 @@ test("a write that waits for no follower is not recommended, and a quorum says w
 
 test("one recommendation covers all faults: latency is from runs without them, availability from the others", () => {
   const { settings, recommendation } = sweep({}, [
-    { setting: { writeQuorum: "1", nemesis: "none" }, ms: 1 },
-    { setting: { writeQuorum: "1", nemesis: "kill" }, ms: 9, available: 0.5 },
-    { setting: { writeQuorum: "2", nemesis: "none" }, ms: 2 },
-    { setting: { writeQuorum: "2", nemesis: "kill" }, ms: 9, available: 0.9 },
+    { setting: { writeQuorum: "1", nemesis: "none" }, ms: 1, trials: [] },
+    { setting: { writeQuorum: "1", nemesis: "kill" }, ms: 9, stops: ["n1 down", "majority lost"] },
+    { setting: { writeQuorum: "2", nemesis: "none" }, ms: 2, trials: [] },
+    { setting: { writeQuorum: "2", nemesis: "kill" }, ms: 9, stops: ["majority lost"] },
   ]);
-  expect(settings.map(({ name, write }) => [name, write.latency?.p50.ms, write.availability])).toEqual([
-    ["W=1", 1, 0.5],
-    ["W=2", 2, 0.9],
+  expect(
+    settings.map(({ name, write, trials }) => [
+      name,
+      write.latency?.p50.ms,
+      trials.filter((one) => one.survives).length,
+    ]),
+  ).toEqual([
+    ["W=1", 1, 1],
+    ["W=2", 2, 2],
   ]);
   expect(recommendation.title).toBe("Use W=2");
 });
@@ -126,7 +158,7 @@ test("a guarantee that one setting breaks counts for no other", () => {
 test("a setting with a crash or without a successful write is not recommended", () => {
   const { recommendation } = sweep({}, [
     { setting: { writeQuorum: "1" }, ms: 1, run: { problem: { because: "n1 crashed", isFailure: true } } },
-    { setting: { writeQuorum: "2" }, ms: 1, run: { write: { ...kindOf(1, 1)!, ok: 0 } } },
+    { setting: { writeQuorum: "2" }, ms: 1, run: { write: { ...kindOf(1)!, ok: 0 } } },
     { setting: { writeQuorum: "3" }, ms: 9 },
   ]);
   expect(recommendation.title).toBe("Use W=3");
@@ -198,7 +230,7 @@ test("the advice mentions a violation of something that was not asked for", () =
     { checker: "linearizable", name: "linearizable", status: "invalid", because: "", isClaimed: true },
   ] as const;
   const { text } = sweep(QUORUM, [{ setting: quorums(2, 2), ms: 6, run: { checks: [...checks] } }]);
-  expect(text).toContain("not part of the question: linearizable (in 1 of 1 run)");
+  expect(text).toContain("You did not ask for linearizable, and it does not provide that (violated in 1 of 1 run)");
 });
 
 test("a setting that promises nothing says why its run is unknown", () => {
@@ -216,18 +248,20 @@ test("a setting that promises nothing says why its run is unknown", () => {
 test("a setting whose run is invalid is not recommended, and neither is one that serves only reads", () => {
   const setting = (writeQuorum: string) => ({ writeQuorum });
   const { recommendation, text } = sweep({ nemesis: "partition" }, [
-    { setting: setting("1"), ms: 1, available: 0.9, run: { status: "invalid" } },
-    { setting: setting("2"), ms: 1, available: 0.5 },
-    { setting: setting("3"), ms: 9, available: 0.7, run: { read: kindOf(1, 0.7) } },
+    { setting: setting("1"), ms: 1, run: { status: "invalid" } },
+    { setting: setting("2"), ms: 1, stops: TRIALS },
+    { setting: setting("3"), ms: 9, stops: ["majority lost"], run: { read: kindOf(1, ["majority lost"]) } },
   ]);
   expect(recommendation.setting).toBe(2);
-  expect(text).toContain("a run was invalid");
+  expect(text).toContain("A run was INVALID with W=1");
 });
 
 test("the advice says if the settings did not get the same load", () => {
   const { text } = sweep({}, [
     { setting: { writeQuorum: "1" }, ms: 1 },
-    { setting: { writeQuorum: "4" }, ms: 900, run: { write: { ...kindOf(900, 1)!, sent: 0.1 } } },
+    { setting: { writeQuorum: "4" }, ms: 900, run: { write: { ...kindOf(900)!, sent: 0.1 } } },
   ]);
-  expect(text).toMatch(/did not get the same load: outside faults, 10.0 % of the due operations were sent with W=4/);
+  expect(text).toMatch(
+    /did not get the same load: even without faults, the clients could send only 10.0 % of it with W=4/,
+  );
 });

@@ -40,6 +40,19 @@ test("a write waits for the k-th fastest of five followers, and the first chart 
   for (const [, link] of links) expect(readFileSync(join(folder, link!), "utf8")).toContain("Invalid:");
 });
 
+test("the table of three replicas fits a terminal, and says what theory says", async () => {
+  const store = "--mode quorum --nodes 3 --read-quorum 2 --write-quorum 2,3 --nemesis partition+kill";
+  const words = `sweep --simulate ${store} --trials down,isolated,majority --rate 100 --runs 1 --seed 1`;
+  const lines = (await kvtestHere(words.split(" "), freshDir())).stdout.trim().split("\n");
+  expect(lines.slice(0, 3).map((line) => line.split(/ {2,}/).filter((cell) => !cell.endsWith(" ms")))).toEqual([
+    ["setting", "stale reads", "lost writes", "write", "read", "survives"],
+    ["W=2", "ruled out", "ruled out", "one node down"],
+    ["W=3", "ruled out", "ruled out", "nothing: writes stop"],
+  ]);
+  expect(lines).toContain("Use W=2");
+  expect(lines.filter((line) => line.length > 100)).toEqual([]);
+});
+
 test("a mode alone is compared in its sensible settings, and given options stay", async () => {
   const list = async (words: string) => (await kvtestHere(`sweep --list ${words}`.split(" "))).stdout.split("\n");
   expect(await list("--mode quorum")).toHaveLength(3 * 3 * 3);

@@ -5,23 +5,23 @@ import { isEvidence, nameProperty } from "../../../checker/judge.js";
 import type { Figures, KindFigures } from "../../../checker/run/performance-details.js";
 import { measurePerformance } from "../../../checker/run/performance.js";
 import type { TestSpec } from "../../core/test-spec.js";
+import { NO_FAULT } from "../../core/trial.js";
 import { truncate } from "../../report/chart/format.js";
-import { latencySchema, readCheckerDetails } from "../../report/checker-details.js";
+import { readCheckerDetails } from "../../report/checker-details.js";
 import type { JudgedHistory } from "../../run/result.js";
 
 const status = z.enum(["valid", "unknown", "invalid"]);
-const latency = latencySchema.nullable();
+const latencyValue = z.object({ ms: z.number(), isLowerBound: z.boolean(), hasFewSamples: z.boolean() });
+const latency = z.object({ samples: z.number(), p50: latencyValue, p99: latencyValue }).nullable();
 const measured = z.number().nullable();
 
 const kindFigures = z.object({
   ok: z.number(),
   throughput: measured,
-  /** Outside faults, and during them. */
+  /** Outside faults. */
   latency,
-  latencyInFaults: latency,
-  /** During faults, if the run had any. */
-  availability: measured,
-  trials: z.array(z.object({ name: z.string(), availability: measured })),
+  /** Only those with faults. */
+  trials: z.array(z.object({ name: z.string(), longestOutageMs: measured, hasStopped: z.boolean() })),
   /** The share of the due operations that were sent, outside faults. */
   sent: measured,
   datacenters: z.array(z.object({ name: z.string(), latency, availability: measured })),
@@ -105,9 +105,9 @@ const selectFigures = (all: KindFigures): z.output<typeof kindFigures> => ({
   ok: all.ok,
   throughput: all.throughput,
   latency: (all.duringFaults === null ? all : all.outsideFaults)?.latency ?? null,
-  latencyInFaults: all.duringFaults?.latency ?? null,
-  availability: (all.duringFaults ?? all).availability,
-  trials: all.trials.map(({ name, availability }) => ({ name, availability })),
+  trials: all.trials.flatMap(({ name, longestOutageMs, hasStopped }) =>
+    all.duringFaults === null || name === NO_FAULT ? [] : { name, longestOutageMs, hasStopped },
+  ),
   sent: measureSent(all.outsideFaults ?? all),
   datacenters: all.datacenters.map(({ name, latency: own, availability }) => ({ name, latency: own, availability })),
 });

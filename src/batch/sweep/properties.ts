@@ -93,7 +93,7 @@ function judgeProperty(evidence: Evidence, guarantee: string | null): Property {
       text: found,
       example: { setting: run.setting, repeat: run.repeat, dir: run.dir },
     };
-  const promise = name === STALE || name === LOST ? "none, guaranteed" : "guaranteed";
+  const promise = name === STALE || name === LOST ? "ruled out" : "guaranteed";
   if (guarantee !== null) return { ...common, state: "guaranteed", text: promise, detail: guarantee };
   if (checked === null) return { ...common, state: "not measured", text: "not measured" };
   if (needs === "limit") return { ...common, state: "met", text: `met in ${checked}` };
@@ -119,7 +119,7 @@ function collectStaleReads(runs: readonly MeasuredRun[], isExpected: boolean): E
       count > 0
         ? `${formatNumber(count)} of ${formatNumber(reads)}, up to ${formatDuration(maxMs)} out of date`
         : inversions > 0
-          ? `but ${formatCount(inversions, "inversion")}`
+          ? `but ${formatCount(inversions, "read")} missed a write in progress that another read had returned`
           : "",
   };
 }
@@ -158,7 +158,7 @@ function collectChecks(runs: readonly MeasuredRun[], name: string, isExpected: b
     needs: findNeeded(name),
     amount: null,
     violating,
-    found: `in ${violating.length} of ${formatCount(runs.length, "run")}`,
+    found: `violated in ${violating.length} of ${formatCount(runs.length, "run")}`,
     // A run that could not be decided may hide a violation.
     checked: runs.length === 0 || valid.length < runs.length ? null : formatCount(operations, "operation"),
     detail: first === undefined ? "" : checkOf(first)!.because,

@@ -5,7 +5,8 @@
 
 import { addTo } from "../../../checker/base/lists.js";
 import { toKebabCase } from "../../../checker/base/text.js";
-import type { Latency, LatencyValue, OperationKind } from "../../../checker/run/performance-details.js";
+import type { LatencyValue, OperationKind } from "../../../checker/run/performance-details.js";
+import type { TrialServices } from "../../../checker/run/performance-text.js";
 import { type Validity, worstValidity } from "../../../checker/verdict.js";
 import type { Guarantees } from "../../core/guarantees.js";
 import type { MeasuredRun } from "./figures.js";
@@ -21,24 +22,28 @@ export interface MeanLatency {
   readonly samples: number;
 }
 
-/** The share of the time without an outage: its mean over the runs, and the lowest and highest of them. */
-export interface Served {
-  readonly availability: number | null;
-  readonly range?: readonly [number, number];
-}
-
-/** Of reads or of writes, which are served during faults if there were any. Null always means "not measured". */
-export interface KindSummary extends Served {
+/** Of reads or of writes. Null always means "not measured". */
+interface KindSummary {
   readonly ok: number;
   readonly throughput: number | null;
   /** Without faults: from the runs that had none, or else from the time between faults. */
   readonly latency: MeanLatency | null;
-  readonly latencyInFaults: MeanLatency | null;
   /** The share of the due operations that its clients could send outside faults. */
   readonly sent: number | null;
 }
 
+export interface PlaceSummary extends Pick<KindSummary, "latency"> {
+  readonly availability: number | null;
+}
+
 type ByKind<T> = { readonly [kind in OperationKind]: T };
+
+/** How a setting did in all runs of a trial. */
+interface TrialSummary extends ByKind<TrialServices> {
+  readonly name: string;
+  /** Reads and writes went on while the fault lasted, at least after a failover. */
+  readonly survives: boolean;
+}
 
 export interface SettingSummary extends ByKind<KindSummary> {
   /** Only what differs between the settings. */
@@ -57,14 +62,14 @@ export interface SettingSummary extends ByKind<KindSummary> {
   readonly unknown: string | null;
   /** Whether all its runs have ended with successful reads and writes, and without a crash. */
   readonly works: boolean;
-  /** For each choice of faults, if there are several. */
-  readonly byFaults: readonly (ByKind<KindSummary> & { readonly name: string })[];
-  /** For each trial by name, if a run has several. */
-  readonly trials: readonly (ByKind<Served> & { readonly name: string })[];
+  /** The same for all settings, in the same order. */
+  readonly trials: readonly TrialSummary[];
+  /** What its guarantees rest on, as a sentence; null: nothing special. */
+  readonly assumes: string | null;
   /** Why one of its runs is invalid; null: none is. */
   readonly invalid: string | null;
   /** For the clients in each data centre, if there are several. */
-  readonly datacenters: readonly (ByKind<Pick<KindSummary, "latency" | "availability">> & { readonly name: string })[];
+  readonly datacenters: readonly (ByKind<PlaceSummary> & { readonly name: string })[];
   /** Folders of its runs within `runs/`. */
   readonly folders: readonly string[];
 }
@@ -78,7 +83,7 @@ export interface Dimension {
 }
 
 export interface SweepSummary {
-  readonly format: 3;
+  readonly format: 4;
   readonly plan: SweepPlan;
   readonly database: string;
   /** The worst verdict of the runs. A run that is missing counts as unknown. */
@@ -117,10 +122,10 @@ export function summarizeSweep(
     plan,
     groups.map((group) => ({ runs: runsOf(group), guarantees: group.map((index) => described[index]!.guarantees) })),
   );
-  const faultKeys = varying.filter(isAboutFaults);
+  const trials = compareTrials(groups.map(runsOf));
   const settings = groups.map((group, i): SettingSummary => {
     const [own, setting] = [runsOf(group), select(group[0]!, keys)];
-    const { meanings = {} } = described[group[0]!]!.guarantees;
+    const { meanings = {}, assumes = null } = described[group[0]!]!.guarantees;
     const planned = group.length * plan.repeat;
     const [read, write] = [summarizeKind(own, "read"), summarizeKind(own, "write")];
     return {
@@ -141,12 +146,8 @@ export function summarizeSweep(
         write.ok > 0 &&
         (read.ok > 0 || own.every((run) => run.read === null)) &&
         own.every(({ problem }) => problem?.isFailure !== true),
-      byFaults: (group.length < 2 ? [] : group).map((index) => ({
-        name: formatSettingShort(select(index, faultKeys)),
-        read: summarizeKind(runsOf([index]), "read"),
-        write: summarizeKind(runsOf([index]), "write"),
-      })),
-      trials: summarizeTrials(own),
+      trials: trials[i]!,
+      assumes,
       invalid: own.filter(({ status }) => status === "invalid").map(explainInvalid)[0] ?? null,
       datacenters: summarizeDatacenters(own),
       folders: own.flatMap(({ dir }) => dir ?? []),
@@ -154,7 +155,7 @@ export function summarizeSweep(
   });
   const planned = plan.settings.length * plan.repeat;
   return {
-    format: 3,
+    format: 4,
     plan,
     database: [...new Set(described.map(({ database }) => database))].join(", "),
     status: worstValidity([...runs, ...(runs.length < planned ? [{ status: "unknown" as const }] : [])]),
@@ -181,33 +182,47 @@ function summarizeKind(runs: readonly MeasuredRun[], kind: OperationKind): KindS
   const figuresOf = (some: readonly MeasuredRun[]) => some.flatMap((run) => run[kind] ?? []);
   const calm = runs.filter(({ faults }) => faults === 0);
   const usual = figuresOf(calm.length > 0 ? calm : runs);
-  const troubled = figuresOf(calm.length < runs.length ? runs.filter(({ faults }) => faults > 0) : runs);
   return {
     ok: figuresOf(runs).reduce((sum, { ok }) => sum + ok, 0),
     throughput: meanOf(usual.map(({ throughput }) => throughput)),
     latency: meanLatency(usual.map(({ latency }) => latency)),
-    latencyInFaults: meanLatency(figuresOf(runs).map(({ latencyInFaults }) => latencyInFaults)),
-    availability: meanOf(troubled.map(({ availability }) => availability)),
-    // Runs with other faults are no repetitions.
-    ...(new Set(runs.map(({ setting }) => setting)).size === 1 && summarizeServed(troubled)),
     sent: meanOf(usual.map(({ sent }) => sent)),
   };
 }
 
-function summarizeServed(runs: readonly Served[]): Served {
-  const shares = runs.flatMap(({ availability }) => availability ?? []);
-  const range = [Math.min(...shares), Math.max(...shares)] as const;
-  return { availability: meanOf(shares), ...(range[0] < range[1] && { range }) };
+/**
+ * The trials that all settings had. Settings with other nodes or leaders call them differently. Then, and if no node has a role, the
+ * trials that differ only in the node that they hit count as one, such as "one node down".
+ */
+function compareTrials(settings: readonly (readonly MeasuredRun[])[]): readonly (readonly TrialSummary[])[] {
+  const listTrials = (runs: readonly MeasuredRun[], kind: OperationKind) =>
+    runs.flatMap((run) => run[kind]?.trials ?? []);
+  const lists = settings
+    .map((runs) =>
+      [...new Set([...listTrials(runs, "read"), ...listTrials(runs, "write")].map(({ name }) => name))].sort(),
+    )
+    .filter((names) => names.length > 0);
+  const [first = []] = lists;
+  const keepsRoles = first.some((name) => ROLE.test(name)) && lists.every((names) => names.join() === first.join());
+  const nodes = new Set(settings.flat().flatMap(({ config }) => config.nodes));
+  const generalize = (name: string): string =>
+    keepsRoles ? name : name.replace(ROLE, "one node").replace(/\S+/g, (word) => (nodes.has(word) ? "one node" : word));
+  const shared = [...new Set(first.map(generalize))].filter((name) =>
+    lists.every((names) => names.map(generalize).includes(name)),
+  );
+  return settings.map((runs) =>
+    shared.map((name) => {
+      const select = (kind: OperationKind) => listTrials(runs, kind).filter((trial) => generalize(trial.name) === name);
+      const read = select("read");
+      const write = select("write");
+      const measured = [...read, ...write].filter(({ longestOutageMs }) => longestOutageMs !== null);
+      return { name, read, write, survives: measured.length > 0 && measured.every(({ hasStopped }) => !hasStopped) };
+    }),
+  );
 }
 
-function summarizeTrials(runs: readonly MeasuredRun[]): SettingSummary["trials"] {
-  const listTrials = (kind: OperationKind) =>
-    runs.flatMap((run) => ((run[kind]?.trials.length ?? 0) > 1 ? run[kind]!.trials : []));
-  const summarize = (kind: OperationKind, trial: string) =>
-    summarizeServed(listTrials(kind).filter(({ name }) => name === trial));
-  const names = new Set([...listTrials("read"), ...listTrials("write")].map(({ name }) => name));
-  return [...names].sort().map((name) => ({ name, read: summarize("read", name), write: summarize("write", name) }));
-}
+/** As `createCast` calls them in the names of trials. */
+const ROLE = /\bleader\b|\bone follower\b/;
 
 const explainInvalid = ({ problem, checks }: MeasuredRun): string =>
   checks.find(({ isClaimed, status }) => isClaimed && status === "invalid")?.name ?? problem?.because ?? "invalid";
@@ -233,7 +248,7 @@ function summarizeDatacenters(runs: readonly MeasuredRun[]): SettingSummary["dat
 /** Samples that a median and a 99th percentile need, as in a single run. */
 const SAMPLES_MIN = { p50: 10, p99: 100 } as const;
 
-function meanLatency(latencies: readonly (Latency | null)[]): MeanLatency | null {
+function meanLatency(latencies: readonly (MeanLatency | null)[]): MeanLatency | null {
   const all = latencies.filter((latency) => latency !== null);
   if (all.length === 0) return null;
   const samples = all.reduce((sum, latency) => sum + latency.samples, 0);

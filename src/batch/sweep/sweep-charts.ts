@@ -36,14 +36,12 @@ interface Figure {
   readonly of: (setting: SettingSummary) => Value | null;
   /** A second, dashed line. */
   readonly p99?: Figure["of"];
-  /** How much of a grid's colour a value gets, 0..1. Default: in proportion to the largest value. */
-  readonly shade?: (value: number) => number;
   readonly colour: string;
 }
 
 /** In the order of the page. Figures that no setting has are left out. */
 export function listSweepCharts(report: SweepReport): readonly SweepChart[] {
-  const { settings, plan, faults } = report;
+  const { settings, plan } = report;
   if (settings.length < 2) return [];
   const figures = [
     ...(isClosedLoop(plan) ? [THROUGHPUT] : []),
@@ -51,8 +49,6 @@ export function listSweepCharts(report: SweepReport): readonly SweepChart[] {
     latencyFigure("read"),
     propertyFigure(STALE, "Stale reads", "% of reads", (share) => [share * 100, formatPercent(share)]),
     propertyFigure(LOST, "Lost writes", "acknowledged writes", (count) => [count, formatNumber(count)]),
-    availabilityFigure("write", faults.length > 0),
-    availabilityFigure("read", faults.length > 0),
   ];
   return figures
     .filter((figure) => settings.some((one) => figure.of(one) !== null))
@@ -91,16 +87,6 @@ function latencyFigure(kind: OperationKind): Figure {
   const title = `Median latency of ${kind}s`;
   return { id: `${kind}-latency`, title, unit: "ms", colour: "var(--write)", of: select("p50"), p99: select("p99") };
 }
-
-const availabilityFigure = (kind: OperationKind, hasFaults: boolean): Figure => ({
-  id: `${kind}-availability`,
-  title: `Availability of ${kind}s${hasFaults ? " during faults" : ""}`,
-  unit: "% of the time",
-  colour: "var(--warn)",
-  shade: (percent) => 1 - percent / 100,
-  of: ({ [kind]: { availability } }) =>
-    availability === null ? null : { value: availability * 100, text: formatPercent(availability), mark: "measured" },
-});
 
 const propertyFigure = (
   name: string,
@@ -153,7 +139,7 @@ function drawGrid(
   const max = Math.max(...settings.map((one) => figure.of(one)?.value ?? 0));
   const values = settings.map((one, i) => {
     const found = figure.of(one);
-    const shade = found === null || max === 0 ? 0 : (figure.shade?.(found.value) ?? found.value / max);
+    const shade = found === null || max === 0 ? 0 : found.value / max;
     return {
       x: Number(one.setting[across.key]),
       y: Number(one.setting[down.key]),
@@ -204,14 +190,14 @@ function drawLines(figure: Figure, settings: readonly SettingSummary[], { key, t
     const group = Object.keys(rest).length === 0 ? "" : formatSettingShort(rest);
     const lines = { median: figure.of(one), p99: figure.p99?.(one) ?? null };
     return Object.entries(lines).flatMap(([line, found]) =>
-      found === null ? [] : { ...found, x: Number(x), group, line },
+      found === null ? [] : { ...found, x: Number(x), group, line, width: group },
     );
   });
   const groups = [...new Set(values.map(({ group }) => group))];
   const marks = Object.entries(MARKS).filter(([mark]) => values.some((one) => one.mark === mark));
   const legend = { title: null, orient: "bottom", direction: "vertical" } as const;
   const isLabelled = groups.length === 1 && settings.length <= 6;
-  const top = figure.shade === undefined ? Math.max(...values.map(({ value }) => value)) : 100;
+  const top = Math.max(...values.map(({ value }) => value));
   const color = {
     field: "group",
     type: "nominal",
@@ -239,9 +225,9 @@ function drawLines(figure: Figure, settings: readonly SettingSummary[], { key, t
         mark: { type: "line" },
         encoding: {
           color,
-          // Lines often coincide, so the one below is wider.
+          // Lines often coincide, so the one below is wider. With the field of the colour, Vega would merge their legends.
           strokeWidth: {
-            field: "group",
+            field: "width",
             type: "ordinal",
             scale: { domain: groups, range: groups.map((_, i) => (i === 0 && groups.length > 1 ? 5 : 2)) },
             legend: null,

@@ -1,7 +1,7 @@
-/** Renders a sweep: the recommendation, each figure against the setting, and the tables behind them. */
+/** Renders a sweep: the recommendation, the table of the terminal, each figure against the setting, and the details. */
 
-import { formatCount, formatNumber } from "../../../checker/base/text.js";
-import { FEW_SAMPLES_NOTE, formatLatency } from "../../../checker/run/performance-text.js";
+import { formatCount, formatNumber, formatPercent } from "../../../checker/base/text.js";
+import { describeTrialService, FEW_SAMPLES_NOTE } from "../../../checker/run/performance-text.js";
 import { capitalize, formatList } from "../../report/chart/format.js";
 import { type Content, html, type Html } from "../../report/chart/html.js";
 import { renderChart } from "../../report/chart/svg-chart.js";
@@ -10,10 +10,10 @@ import { NONE, renderExperimentPage, renderExperimentTable, renderSection } from
 import type { Property } from "./properties.js";
 import type { SweepReport } from "./recommendation.js";
 import { formatArguments } from "./settings.js";
-import type { KindSummary, SettingSummary } from "./summary.js";
+import type { PlaceSummary, SettingSummary } from "./summary.js";
 import { listSweepCharts } from "./sweep-charts.js";
-import { isClosedLoop, type SweepPlan, formatTaskCommand } from "./sweep-plan.js";
-import { formatAvailability, formatPercentiles, formatThroughput } from "./sweep-text.js";
+import { type SweepPlan, formatTaskCommand } from "./sweep-plan.js";
+import { formatPercentiles, tabulateSweep } from "./sweep-text.js";
 
 /** Two charts fit side by side on a wide page, and one on a phone. */
 const CHART_WIDTHS = { wide: 570, narrow: 360 } as const;
@@ -40,6 +40,7 @@ export async function renderSweep(report: SweepReport): Promise<string> {
       html`<code>${formatArguments(plan.fixed)}</code>`,
     ],
     sections: [
+      renderOverview(report),
       ...(charts.length === 0
         ? []
         : [
@@ -50,18 +51,15 @@ export async function renderSweep(report: SweepReport): Promise<string> {
               html`<div class="charts">${charts}</div>`,
             ),
           ]),
-      renderSection("settings", "Settings", SETTINGS_NOTE, renderSettings(report)),
-      ...renderParts("trials", "By trial", TRIALS_NOTE, settings, (one) =>
-        one.trials.map(({ name, read, write }) => [
-          name,
-          renderKinds([write, read], (kind) => [formatAvailability(kind)]),
-        ]),
-      ),
-      ...renderParts("faults", "By fault", FAULTS_NOTE, settings, (one) =>
-        one.byFaults.map(({ name, read, write }) => [name, renderInFaults(write, read)]),
+      renderSection("by-setting", "Details", DETAILS_NOTE, renderDetails(report)),
+      ...renderParts("trials", "Available during each trial", TRIALS_NOTE, settings, (one) =>
+        one.trials.map(({ name, read, write }) => [name, describeTrialService(read, write) || NONE]),
       ),
       ...renderParts("datacenters", "By data centre", DATACENTERS_NOTE, settings, (one) =>
-        one.datacenters.map(({ name, read, write }) => [name, renderPlace(write, read)]),
+        one.datacenters.map(({ name, read, write }) => [
+          name,
+          html`${renderPlace("writes", write)}${renderPlace("reads", read)}`,
+        ]),
       ),
       renderSection(
         "repeat",
@@ -80,38 +78,42 @@ export async function renderSweep(report: SweepReport): Promise<string> {
 }
 
 const describeCharts = ({ plan }: SweepReport): string =>
-  `Latencies are without faults, on ${plan.fixed["simulate"] === undefined ? "this machine" : "a simulated network"}. Availability is the share of the time without an outage, averaged over the runs with faults.`;
+  `Latencies are without faults, on ${plan.fixed["simulate"] === undefined ? "this machine" : "a simulated network"}.`;
 
-const SETTINGS_NOTE = `Guaranteed: the database's promise or its quorums rule a violation out. Not seen: these runs had none, but others may. A read is stale if it missed an acknowledged write. > marks a percentile among timeouts, ${FEW_SAMPLES_NOTE}.`;
+const DETAILS_NOTE = `Half of the operations are faster than p50, and 99 % faster than p99. A read is stale if it missed an acknowledged write. > means "at least", because operations timed out. ${FEW_SAMPLES_NOTE}.`;
 const TRIALS_NOTE =
-  "The share of the time without an outage during the faults of each trial; a range if repetitions differ.";
-const FAULTS_NOTE = "Availability and 99th percentile of the latency while the faults were active.";
+  "Whether a client that reached a working node could read and write during the fault, and after how long. The worst run counts.";
 const DATACENTERS_NOTE = "Latency (p50 / p99) and availability for the clients in each data centre.";
 
-function renderSettings({ settings, plan, recommendation }: SweepReport): Html {
-  const numbers = [
-    ...(isClosedLoop(plan) ? ["Throughput"] : []),
-    "Write p50 / p99",
-    "Read p50 / p99",
-    "Writes available",
-    "Reads available",
-  ];
-  const properties = (settings[0]?.properties ?? []).map(({ name }) => ({ title: capitalize(name) }));
+function renderOverview(report: SweepReport): Html {
+  const { head, rows, legend } = tabulateSweep(report);
+  const { setting, unproven } = report.recommendation;
   const tags = new Map([
-    [recommendation.setting, "recommended"],
-    [recommendation.unproven, "best, but unproven"],
-    [recommendation.alternative, "more available"],
+    [setting, "recommended"],
+    [unproven, "best, but unproven"],
   ]);
-  return renderExperimentTable(
+  const table = renderExperimentTable(
     "Settings",
+    head.map((title) => ({ title: capitalize(title) })),
+    rows.map(([name, ...cells], i) => [
+      html`${name!}${tags.has(i) ? html` <mark>${tags.get(i)!}</mark>` : null}`,
+      ...cells,
+    ]),
+  );
+  return renderSection("settings", "Settings", legend, table);
+}
+
+function renderDetails({ settings, plan }: SweepReport): Html {
+  const numbers = ["Write p50 / p99", "Read p50 / p99"];
+  const properties = (settings[0]?.properties ?? []).map(({ name }) => ({ title: capitalize(name) }));
+  return renderExperimentTable(
+    "Details",
     [{ title: "Setting" }, ...numbers.map((title) => ({ title, isNumber: true })), ...properties],
-    settings.map((one, i) => [
-      html`${one.name}${tags.has(i) ? html` <mark>${tags.get(i)!}</mark>` : null}${renderNote(one.meaning)}${
+    settings.map((one) => [
+      html`${one.name}${renderNote(one.meaning)}${
         one.runs < one.planned ? renderNote(`${one.runs} of ${formatCount(one.planned, "run")}`) : null
       }${one.problems.slice(0, 1).map((problem) => html`<details><summary>inconclusive run</summary>${renderNote(problem)}</details>`)}`,
-      ...(isClosedLoop(plan) ? [formatThroughput(one) ?? NONE] : []),
       ...[one.write, one.read].map(({ latency }) => formatPercentiles(latency) ?? NONE),
-      ...[one.write, one.read].map((kind) => formatAvailability(kind) ?? NONE),
       ...one.properties.map((property) => renderProperty(property, plan)),
     ]),
   );
@@ -146,19 +148,7 @@ function renderParts(
   return [renderSection(id, title, note, renderExperimentTable(title, columns, rows))];
 }
 
-function renderInFaults(write: KindSummary, read: KindSummary): Html {
-  return renderKinds([write, read], (kind) => {
-    const p99 = (kind.latencyInFaults ?? kind.latency)?.p99;
-    return [formatAvailability(kind), p99 === undefined ? null : formatLatency(p99)];
-  });
+function renderPlace(kind: string, { latency, availability }: PlaceSummary): Html {
+  const parts = [formatPercentiles(latency), availability === null ? null : formatPercent(availability)];
+  return html`<div><span class="none">${kind}</span> ${parts.filter((part) => part !== null).join(", ") || "not measured"}</div>`;
 }
-
-const renderPlace = (...kinds: readonly Pick<KindSummary, "latency" | "availability">[]): Html =>
-  renderKinds(kinds, (kind) => [formatPercentiles(kind.latency), formatAvailability(kind)]);
-
-/** `kinds`: writes, then reads. */
-const renderKinds = <Kind>(kinds: readonly Kind[], describe: (kind: Kind) => readonly (string | null)[]): Html =>
-  html`${kinds.map((kind, i) => {
-    const text = describe(kind).filter((part) => part !== null);
-    return html`<div><span class="none">${i === 0 ? "writes" : "reads"}</span> ${text.join(", ") || "not measured"}</div>`;
-  })}`;

@@ -1,92 +1,105 @@
-/** Formats a sweep for the terminal: the recommendation and a table. */
+/** The table that compares the settings of a sweep, for the terminal and the top of the page. */
 
-import { formatPercent, formatRate } from "../../../checker/base/text.js";
-import { FEW_SAMPLES_NOTE, formatLatency } from "../../../checker/run/performance-text.js";
-import type { Property } from "./properties.js";
-import type { SweepReport } from "./recommendation.js";
+import { formatDuration, formatRate, formatTable } from "../../../checker/base/text.js";
+import { describeTrialService, FEW_SAMPLES_NOTE, formatLatency } from "../../../checker/run/performance-text.js";
+import { wrap } from "../../report/diagnosis-text.js";
+import { LOST, type Property, STALE } from "./properties.js";
 import { isClosedLoop } from "./sweep-plan.js";
-import type { MeanLatency, Served, SettingSummary } from "./summary.js";
+import type { MeanLatency, SettingSummary, SweepSummary } from "./summary.js";
+
+interface SweepTable {
+  readonly head: readonly string[];
+  /** One for each setting. */
+  readonly rows: readonly (readonly string[])[];
+  /** Explains the words that the table has. */
+  readonly legend: string;
+}
 
 const MISSING = "-";
 
-/** Only the table: the sentences need the width of the terminal. */
-export function formatSweepTable({ settings, plan }: SweepReport): readonly string[] {
+export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTable {
+  const isShown = ({ name, isExpected }: Property): boolean => isExpected || name === STALE || name === LOST;
+  const failures = listFailures(settings, faults);
+  const hasTrials = settings.some(({ trials }) => trials.length > 0);
   const head = [
     "setting",
-    ...(isClosedLoop(plan) ? ["ok/s"] : []),
-    "write p50/p99",
-    "read p50/p99",
-    "writes available",
-    "reads available",
-    ...(settings[0]?.properties ?? []).map(({ name }) => name),
+    ...(settings[0]?.properties ?? []).filter(isShown).map(({ name }) => name),
+    ...(isClosedLoop(plan) ? ["throughput"] : []),
+    "write",
+    "read",
+    ...(hasTrials ? ["survives"] : []),
   ];
-  const rows = settings.map((one) =>
-    [
-      one.name,
-      ...(isClosedLoop(plan) ? [formatThroughput(one) ?? MISSING] : []),
-      ...[one.write, one.read].map(({ latency }) => formatPercentiles(latency) ?? MISSING),
-      ...[one.write, one.read].map((kind) => formatAvailability(kind) ?? MISSING),
-      ...one.properties.map(formatProperty),
-    ].map((cell) => cell.replaceAll("\u00a0", " ")),
-  );
-  const lines = alignColumns(head, rows);
-  const trials = listTrialNames(settings);
-  const byTrial = settings.map((one) => [one.name, ...trials.map((name) => formatTrial(one, name) ?? MISSING)]);
-  return [
-    ...lines,
-    ...(lines.some((line) => /s\*/.test(line)) ? [FEW_SAMPLES_NOTE] : []),
-    // A long row would wrap, so the trials come in groups.
-    ...trials.flatMap((_, i) => {
-      const select = (row: readonly string[]) => [row[0]!, ...row.slice(i + 1, i + 1 + TRIALS_PER_ROW)];
-      return i % TRIALS_PER_ROW > 0
-        ? []
-        : ["", ...alignColumns(select(["writes / reads", ...trials]), byTrial.map(select))];
-    }),
+  const rows = settings.map((one) => [
+    one.name,
+    // The page says in how many operations it was not seen.
+    ...one.properties
+      .filter(isShown)
+      .map(({ state, text }) => (state === "not seen" || state === "met" ? state : text)),
+    ...(isClosedLoop(plan) ? [formatThroughput(one) ?? MISSING] : []),
+    ...[one.write, one.read].map(({ latency }) => (latency === null ? MISSING : formatLatency(latency.p50))),
+    ...(hasTrials ? [describeSurvival(one, failures)] : []),
+  ]);
+  const cells = rows.flat();
+  const legend = [
+    "Write and read are median times without faults.",
+    cells.includes("ruled out") && "Ruled out: the setting guarantees that it cannot happen.",
+    cells.includes("not seen") && "Not seen: it did not happen in these runs, but it may.",
+    hasTrials && "Survives: reads and writes go on during this failure. The page lists every trial.",
+    cells.some((cell) => cell.endsWith("s*")) && `${FEW_SAMPLES_NOTE}.`,
   ];
+  return { head, rows, legend: legend.filter(Boolean).join(" ") };
 }
 
-const TRIALS_PER_ROW = 4;
-
-const listTrialNames = (settings: readonly SettingSummary[]): readonly string[] => [
-  ...new Set(settings.flatMap(({ trials }) => trials.map(({ name }) => name))),
-];
-
-function formatTrial({ trials }: SettingSummary, name: string): string | null {
-  const trial = trials.find((one) => one.name === name);
-  const shares = trial && [trial.write, trial.read].map((kind) => formatAvailability(kind) ?? MISSING);
-  return shares?.join(" / ").replaceAll("\u00a0", " ") ?? null;
-}
-
-/** Leaves out columns without a figure. */
-function alignColumns(head: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
-  const kept = [...head.keys()].filter((i) => rows.some((row) => row[i] !== MISSING));
-  const widths = head.map((title, i) => Math.max(title.length, ...rows.map((row) => row[i]!.length)));
-  return [head, ...rows].map((row) =>
-    kept
-      .map((i) => row[i]!.padEnd(widths[i]!))
-      .join("  ")
-      .trimEnd(),
+/** The last column continues on further lines where it does not fit. */
+export function formatSweepTable(summary: SweepSummary, columns: number): readonly string[] {
+  const { head, rows, legend } = tabulateSweep(summary);
+  const usedWidth = formatTable([head, ...rows].map((row) => [...row.slice(0, -1), "|"]))[0]!.length - 1;
+  const lines = [head, ...rows].flatMap((row) =>
+    wrap(row.at(-1)!, Math.max(LAST_COLUMN_MIN, columns - usedWidth)).map((text, i) => [
+      ...row.slice(0, -1).map((cell) => (i === 0 ? cell : "")),
+      text,
+    ]),
   );
+  return [...formatTable(lines), "", ...wrap(legend, columns)];
 }
 
-const formatProperty = ({ state, text }: Property): string =>
-  (state === "violated" ? `violated: ${text}` : text).replace("violated: in", "violated in");
+const LAST_COLUMN_MIN = 24;
+
+/**
+ * The trials that tell the settings apart, the most often survived first. Trials that the same settings survive are named once, by the
+ * shortest name that says more than a kind of fault or the number of a node.
+ */
+function listFailures(settings: readonly SettingSummary[], kinds: readonly string[]): readonly string[] {
+  const listSurvivors = (name: string): readonly number[] =>
+    settings.flatMap(({ trials }, i) => (trials.some((trial) => trial.name === name && trial.survives) ? i : []));
+  const isVague = (name: string): number => Number(kinds.includes(name) || /\d/.test(name));
+  const names = (settings[0]?.trials ?? []).map(({ name }) => name);
+  const plainestLast = names.sort((a, b) => isVague(b) - isVague(a) || b.length - a.length);
+  const bySurvivors = new Map(plainestLast.map((name) => [listSurvivors(name).join(), name]));
+  return [...bySurvivors.values()].sort((a, b) => listSurvivors(b).length - listSurvivors(a).length);
+}
+
+/** Such as `one node down, majority lost`, or `nothing: writes stop`. */
+function describeSurvival({ trials }: SettingSummary, failures: readonly string[]): string {
+  const named = failures.map((name) => trials.find((trial) => trial.name === name)!);
+  const survived = named.filter(({ survives }) => survives).map(({ name }) => name.replaceAll(" ", "\u00a0"));
+  if (survived.length === 0) {
+    const service = describeTrialService(named[0]!.read, named[0]!.write);
+    return service === "" ? MISSING : `nothing: ${service}`;
+  }
+  const services = trials.flatMap(({ survives, read, write }) => (survives ? [...read, ...write] : []));
+  const pauseMs = services.reduce((ms, { longestOutageMs }) => Math.max(ms, longestOutageMs ?? 0), 0);
+  return `${survived.join(", ")}${pauseMs === 0 ? "" : `, with pauses of up to ${formatDuration(pauseMs)}`}`;
+}
 
 export const formatPercentiles = (latency: MeanLatency | null): string | null =>
   latency && `${formatLatency(latency.p50)} / ${formatLatency(latency.p99)}`;
-
-/** As a range if the repetitions differ. */
-export function formatAvailability({ availability, range }: Served): string | null {
-  if (availability === null) return null;
-  const [low, high = ""] = (range ?? [availability, availability]).map((share) => formatPercent(share));
-  return low === high ? high : `${low?.replace(/\s%$/, "")}..${high}`;
-}
 
 /** Successful reads and writes per second. */
 export const throughputOf = ({ read, write }: SettingSummary): number | null =>
   read.throughput === null && write.throughput === null ? null : (read.throughput ?? 0) + (write.throughput ?? 0);
 
-export function formatThroughput(setting: SettingSummary): string | null {
+function formatThroughput(setting: SettingSummary): string | null {
   const perSecond = throughputOf(setting);
   return perSecond === null ? null : formatRate(perSecond);
 }

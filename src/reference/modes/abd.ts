@@ -12,7 +12,7 @@ export const ABD_MODE: Mode<AbdConfig> = {
   describe: (_, nodes) => [`abd: an atomic register over majorities of ${nodes}`],
   claims: [{ name: "abd", claims: EVERYTHING }],
   listWeakSettings: () => [],
-  guarantees: (_, nodes) => (nodes < 2 ? {} : guaranteeAll("majorities overlap")),
+  guarantees: (_, nodes) => (nodes < 2 ? {} : guaranteeAll("any two majorities share a node")),
   campaign: [{}],
   leadership: () => "none",
   cas: "none",

@@ -161,7 +161,7 @@ function listGuarantees({ writeQuorum, readFrom, readQuorum, failover }: LeaderC
     meanings,
     ...(overlaps && { fresh: "every read asks a node that has the write" }),
     ...(readFrom === "leader" && { fresh: atLeader, linearizable: atLeader }),
-    ...(writeQuorum > 0 && { durable: `each write is on ${writeQuorum + 1} disks` }),
+    ...(writeQuorum > 0 && { durable: `each write is stored on ${writeQuorum + 1} nodes` }),
   };
 }
 

@@ -250,20 +250,22 @@ function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
   const isStrict =
     tombstoneConfirm !== false && listWeakSettings(protocol, nodes).every(({ option }) => option === "--mode quorum");
   const unit = `of ${replicas} replicas`;
+  // A data centre may have a single node.
+  const isDurable = writeQuorum > 1 && quorumScope !== "local" && sloppyQuorum !== true;
   // A write from a node whose clock is behind loses against an older one.
-  const condition = protocol.versioning === "lww" || protocol.siblings === "lww" ? ", if clocks agree" : "";
+  const needsClocks = (isStrict || isDurable) && [protocol.versioning, protocol.siblings].includes("lww");
   return {
     meanings: {
       readQuorum: { unit, value: `reads ask ${readQuorum} ${unit}` },
       writeQuorum: { unit, value: `writes wait for ${writeQuorum} ${unit}` },
     },
-    ...(isStrict && { fresh: `${quorumScope === undefined ? "R + W > N" : "majorities overlap"}${condition}` }),
-    // A data centre may have a single node.
-    ...(writeQuorum > 1 &&
-      quorumScope !== "local" &&
-      sloppyQuorum !== true && {
-        durable: `each write is on ${quorumScope === undefined ? writeQuorum : "several"} disks${condition}`,
-      }),
+    ...(isStrict && { fresh: "every read asks a replica that has the latest write" }),
+    ...(isDurable && {
+      durable: `each write is stored on ${quorumScope === undefined ? writeQuorum : "several"} nodes`,
+    }),
+    ...(needsClocks && {
+      assumes: "This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins.",
+    }),
   };
 }
 

@@ -42,7 +42,7 @@ export const RAFT_MODE: Mode<RaftConfig> = {
   guarantees: ({ read, leaseClockBound, voters }, nodes) =>
     (voters?.length ?? nodes) < 2 || (read === "lease" && leaseClockBound === null)
       ? {}
-      : guaranteeAll("promised by Raft"),
+      : guaranteeAll("Raft promises it"),
   campaign: [
     { ...RAFT_CHOICES, electionTimeout: ["30..40", "30..60", "40..80", "50..400"], heartbeat: ["12"] },
     { ...RAFT_CHOICES, electionTimeout: [null, "100..200", "40..80"], heartbeat: ["20"] },

@@ -17,7 +17,7 @@ export const SEQUENCER_MODE: Mode<SequencerConfig> = {
   describe: ({ sequencer, writeQuorum, readQuorum, consistency }, nodes) => [
     `sequencer ${sequencer}`,
     `a write waits for ${writeQuorum} of ${nodes} replicas`,
-    ...(consistency === "linearizable" ? ["reads wait for the order"] : []),
+    ...(consistency === "linearizable" ? ["every read waits until its node has the latest write"] : []),
     ...(consistency === "eventual" || readQuorum > 1 ? [`reads from ${readQuorum} of ${nodes} replicas`] : []),
   ],
   claims: [
@@ -31,8 +31,8 @@ export const SEQUENCER_MODE: Mode<SequencerConfig> = {
       ? [{ option: "--set reads=eventual", reason: "Reads do not wait for the latest position." }]
       : [],
   guarantees: ({ consistency, writeQuorum }) => ({
-    ...(consistency === "linearizable" && guaranteeAll("reads wait for the order")),
-    durable: writeQuorum > 1 ? `each write is on ${writeQuorum} disks` : undefined,
+    ...(consistency === "linearizable" && guaranteeAll("every read waits until its node has the latest write")),
+    durable: writeQuorum > 1 ? `each write is stored on ${writeQuorum} nodes` : undefined,
   }),
   campaign: [{}, {}, { reads: ["eventual"], readQuorum: ["majority"], expect: ["regular,converges"] }],
   cas: "atomic",
