@@ -212,7 +212,8 @@ describe("anti-entropy by Merkle trees", () => {
   for (const protocol of [lww, clocks]) {
     const without = { ...protocol, readRepair: false } as const;
     test(`${protocol.versioning}: replicas agree without reads and hints, but not if anti-entropy is disabled`, async () => {
-      const options = { ...FIVE_NODES, faults: {} };
+      // With few keys, later writes often cover all that a replica has missed.
+      const options = { ...FIVE_NODES, workload: { ...FIVE_NODES.workload, keys: 40 }, faults: {} };
       const compared = await seedsWhere(
         SEEDS,
         { ...options, protocol: { ...without, antiEntropyMs: 50 } },
