@@ -80,7 +80,7 @@ export interface Probe {
   /** Must return the value of the key, or null if it has none. */
   read(key: string): Op;
   /** Takes that value out of the result of the read. Default: the result is the value. */
-  unwrap?(result: Json, key: string): Json;
+  readonly unwrap?: (result: Json, key: string) => Json;
   /** Maps these two operations to transactions. Absent: the client has a method for each. */
   readonly mapping?: TxnMapping;
 }

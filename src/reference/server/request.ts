@@ -21,6 +21,8 @@ export function parseRequest(json: Json): Request | NodeRequest | string {
       return parseVoters(json);
     case "delay":
       return parseDelay(json["ms"]);
+    default:
+      break;
   }
   const session = parseSession(json["session"]);
   if (typeof session === "string") return session;

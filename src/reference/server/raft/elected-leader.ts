@@ -93,6 +93,8 @@ export class ElectedLeaderCore implements Core {
         return answer({ ok: true, value: this.#health() });
       case "voters":
         return answer({ ok: false, error: "unsupported", message: "voters can be changed in raft mode only" });
+      default:
+        break;
     }
     if (isLocal && request.op === "read") answer({ ok: true, value: stateMachine.valueOf(request.key) });
     else if (this.#executor !== null) this.#executor.execute(id, request, context);

@@ -125,6 +125,8 @@ export class RaftCore implements Core {
         return answer({ ok: true, value: this.#state.stateMachine.dump() });
       case "health":
         return answer({ ok: true, value: this.health() });
+      default:
+        break;
     }
     if (this.#leaderState === null) return answer(this.notLeader());
     switch (request.op) {
