@@ -14,6 +14,7 @@ export function parseRequest(json: Json): Request | NodeRequest | string {
   const op = json["op"];
   switch (op) {
     case "dump":
+      return json["versions"] === true ? { op, versions: true } : { op };
     case "health":
     case "promote":
       return { op };

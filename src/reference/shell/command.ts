@@ -33,7 +33,7 @@ export const SHELL_COMMANDS: { readonly [word: string]: CommandDefinition } = {
   put: { form: "put k v", does: "write a value, as JSON or plain text", parse: put },
   cas: { form: "cas k a b", does: "write b if the value is a", parse: cas },
   del: { form: "del k", does: "write null, the value of a key that was never written", parse: withKey("del") },
-  dump: { form: "dump [node|all]", does: "show the data of this node, another one or all", parse: dump },
+  dump: { form: "dump [node|all]", does: "show the values and versions of this node, another one or all", parse: dump },
   nodes: { form: "nodes", does: "show the nodes, their state and partitions", parse: withoutArguments("nodes") },
   at: { form: "at n2", does: "connect to another node", parse: withNode("at") },
   partition: {

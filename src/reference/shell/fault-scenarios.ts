@@ -9,7 +9,7 @@ export const CONFLICT: Scenario = {
   parts: [
     {
       cluster: { mode: "quorum", readQuorum: "1", writeQuorum: "1", versioning: "vector-clock", nodes: "3" },
-      text: "R = W = 1 and vector clocks: every replica accepts writes, even if it is isolated.",
+      text: "R = W = 1 and vector clocks: every replica accepts writes, even if it is isolated. The clock [n1:2 n2:1] includes two writes at n1 and one at n2.",
       steps: [
         {
           text: "A client adds milk to the cart.",
@@ -40,7 +40,7 @@ export const CONFLICT: Scenario = {
           holds: { cart: ["milk,eggs", "milk,bread", "milk,bread"] },
         },
         {
-          text: "The partition heals. Neither change has seen the other, so both are kept.",
+          text: "The partition heals. Each clock has a write that the other lacks, so both values are kept as siblings.",
           at: "n1",
           run: "heal",
           answers: ["ok"],
@@ -58,7 +58,7 @@ export const CONFLICT: Scenario = {
           },
         },
         {
-          text: "It merges them, because it knows what a cart is.",
+          text: "It merges them, because it knows what a cart is. The new clock includes both others, so it replaces them.",
           at: "n3",
           run: "put cart milk,bread,eggs",
           answers: ["ok"],
@@ -76,8 +76,8 @@ export const PARTITION: Scenario = {
   title: "a minority and a majority",
   parts: [
     {
-      cluster: { mode: "quorum", readQuorum: "2", writeQuorum: "2", nodes: "3" },
-      text: "N = 3, R = 2, W = 2. The last write wins.",
+      cluster: { mode: "quorum", readQuorum: "2", writeQuorum: "2", versioning: "vector-clock", nodes: "3" },
+      text: "N = 3, R = 2, W = 2. Each value has a vector clock: [n1:2 n2:1] includes two writes at n1 and one at n2.",
       steps: [
         { text: "A client writes x.", at: "n1", run: "put x 1", answers: ["ok"], holds: { x: ["1", "1", "1"] } },
         {
@@ -109,11 +109,11 @@ export const PARTITION: Scenario = {
           holds: { x: ["2", "3", "3"] },
         },
         {
-          text: "The partition heals. The delayed messages arrive, and the last write wins on all replicas.",
+          text: "The partition heals. The delayed messages arrive, so the incomplete write takes effect after all. Neither clock includes the other, so both values are kept as siblings.",
           at: "n1",
           run: "heal",
           answers: ["ok"],
-          holds: { x: ["3", "3", "3"] },
+          holds: { x: ["2 & 3", "2 & 3", "2 & 3"] },
         },
       ],
     },
@@ -126,8 +126,8 @@ export const READ_REPAIR: Scenario = {
   title: "a read that updates stale replicas",
   parts: [
     {
-      cluster: { mode: "quorum", readQuorum: "2", writeQuorum: "2", nodes: "3" },
-      text: "N = 3, R = 2, W = 2, and read repair: a read sends the newest value to every replica that does not have it.",
+      cluster: { mode: "quorum", readQuorum: "2", writeQuorum: "2", versioning: "vector-clock", nodes: "3" },
+      text: "N = 3, R = 2, W = 2, and read repair: a read sends the newest value to every replica that does not have it. Vector clocks show which that is: [n1:2] includes [n1:1].",
       steps: [
         { text: "A client writes x.", at: "n1", run: "put x 1", answers: ["ok"], holds: { x: ["1", "1", "1"] } },
         {
@@ -190,6 +190,7 @@ const HANDED = {
   readQuorum: "2",
   writeQuorum: "3",
   readRepair: "off",
+  versioning: "vector-clock",
   nodes: "4",
 } as const;
 
@@ -199,7 +200,7 @@ export const HINTED_HANDOFF: Scenario = {
   parts: [
     {
       cluster: HANDED,
-      text: "Every key is on three of four nodes: x is on n2, n3 and n4. A write waits for all three.",
+      text: "Every key is on three of four nodes: x is on n2, n3 and n4. A write waits for all three. The vector clock [n2:1] is that of the first write at n2.",
       steps: [
         { text: "A client writes x.", at: "n2", run: "put x 1", answers: ["ok"], holds: { x: ["-", "1", "1", "1"] } },
         { text: "n3 is killed.", at: "n2", run: "kill n3", answers: ["ok"], holds: { x: ["-", "1", "down", "1"] } },

@@ -192,5 +192,5 @@ function hasState(expected: ExpectedState, states: StepResult["states"]): boolea
 }
 
 /** The values of a key on a node, in the notation of `ExpectedState`. */
-export const formatCell = (values: StoredValues | null, key: string): string =>
-  values === null ? "down" : formatStoredValues(values[key]);
+const formatCell = (values: StoredValues | null, key: string): string =>
+  values === null ? "down" : formatStoredValues(values[key]?.map(({ value }) => ({ value })));

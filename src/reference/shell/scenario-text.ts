@@ -1,6 +1,7 @@
 /** Formats a scenario and its results for the terminal. Pure. */
 
-import { formatCell, type ScenarioResult, type PartResult, type StepResult } from "./run-scenario.js";
+import type { ScenarioResult, PartResult, StepResult } from "./run-scenario.js";
+import { formatStates } from "./session.js";
 
 const WIDTH = 100;
 
@@ -15,20 +16,10 @@ export function formatScenarioStep({ text, typed, answer, states, deviations }: 
     "",
     wrapText(text, `${number}. `),
     ...(typed === null ? [] : [`     ${typed}`, ...answer.map((line) => `     ${line}`)]),
-    ...formatStateTable(states),
+    ...formatStates(Object.entries(states)).map((line) => `          ${line}`),
     ...deviations.map((deviation) => `     !! Unexpected result: ${deviation}`),
   ];
   return `${lines.join("\n")}\n`;
-}
-
-/** A table with a column per node and a line per key. */
-function formatStateTable(states: StepResult["states"]): readonly string[] {
-  const nodes = Object.entries(states);
-  const keys = [...new Set(nodes.flatMap(([, values]) => Object.keys(values ?? {})))].toSorted();
-  const rows = [["", ...nodes.map(([node]) => node)]];
-  for (const key of keys) rows.push([key, ...nodes.map(([, values]) => formatCell(values, key))]);
-  const widths = rows[0]?.map((_, i) => Math.max(...rows.map((row) => row[i]?.length ?? 0))) ?? [];
-  return rows.map((row) => `          ${row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join("   ")}`.trimEnd());
 }
 
 export const formatConclusion = ({

@@ -6,7 +6,7 @@ import { type RequestResult, type Channel, ReplicaConnection } from "../connecti
 import type { Request } from "../server/protocol/wire.js";
 import { type ShellCommand, SHELL_COMMANDS } from "./command.js";
 import type { Control, ClusterStatus } from "./control.js";
-import { errorMessage } from "../../../checker/base/text.js";
+import { errorMessage, formatTable } from "../../../checker/base/text.js";
 
 export interface ShellSessionOptions {
   readonly control: Control;
@@ -18,8 +18,14 @@ export interface ShellSessionOptions {
   readonly signal?: AbortSignal;
 }
 
+interface StoredValue {
+  readonly value: Json;
+  /** Absent: the mode does not report versions. */
+  readonly version?: string;
+}
+
 /** Key -> values; more than one if there are siblings. */
-export type StoredValues = { readonly [key: string]: readonly Json[] };
+export type StoredValues = { readonly [key: string]: readonly StoredValue[] };
 
 export class ShellSession {
   readonly #control: Control;
@@ -95,9 +101,13 @@ export class ShellSession {
 
   /** The state of a node; null: no reply. */
   async readState(node: string): Promise<StoredValues | null> {
-    const answer = await this.#request(node, { op: "dump" });
+    const answer = await this.#request(node, { op: "dump", versions: true });
+    if (answer.ok !== true) return null;
     // The documented format of a replica's reply to `dump`.
-    return answer.ok === true ? (answer.value as StoredValues) : null;
+    const state = Object.entries(answer.value as { readonly [key: string]: readonly Json[] });
+    return Object.fromEntries(
+      state.map(([key, values]) => [key, values.map((value, i) => ({ value, version: answer.versions?.[key]?.[i] }))]),
+    );
   }
 
   close(): void {
@@ -203,29 +213,19 @@ export function formatStates(
   states: readonly (readonly [node: string, values: StoredValues | null])[],
 ): readonly string[] {
   const keys = [...new Set(states.flatMap(([, values]) => Object.keys(values ?? {})))].toSorted();
-  const rows = states.map(([node, values]) => [
-    node,
-    ...(values === null ? ["(no answer)"] : keys.map((key) => formatStoredValues(values[key]))),
-  ]);
-  const all = keys.length === 0 ? rows.map(([node = "", none]) => [node, none ?? "(empty)"]) : [["", ...keys], ...rows];
-  const widths = ["", ...keys].map((_, i) =>
-    Math.max(
-      ...all.map((row) => (row.length === 2 && i === 1 && row[1] === "(no answer)" ? 0 : (row[i]?.length ?? 0))),
-    ),
-  );
-  return all.map((row) =>
-    row
-      .map((text, i) => text.padEnd(widths[i] ?? 0))
-      .join("  ")
-      .trimEnd(),
-  );
+  const formatRow = (values: StoredValues): readonly string[] =>
+    keys.length === 0 ? ["(empty)"] : keys.map((key) => formatStoredValues(values[key]));
+  const rows = states.map(([node, values]) => [node, ...(values === null ? ["(no answer)"] : formatRow(values))]);
+  return formatTable(keys.length === 0 ? rows : [["", ...keys], ...rows]);
 }
 
-/** The values of a key on a replica. */
-export const formatStoredValues = (values: readonly Json[] | undefined): string => {
-  const some = (values ?? []).filter((value) => value !== null);
-  return some.length === 0 ? "-" : some.map(formatShellValue).toSorted().join(" & ");
-};
+/** The values of a key on a replica, with their versions: `apple [n1:1] & pear [n2:1]`. */
+export function formatStoredValues(values: readonly StoredValue[] = []): string {
+  const texts = values
+    .filter(({ value }) => value !== null)
+    .map(({ value, version }) => formatShellValue(value) + (version === undefined ? "" : ` [${version}]`));
+  return texts.length === 0 ? "-" : texts.toSorted().join(" & ");
+}
 
 function formatStatus({ title, nodes, groups, delayMs }: ClusterStatus, at: string): readonly string[] {
   const STATES = { running: "up", stopped: "paused", gone: "down" } as const;

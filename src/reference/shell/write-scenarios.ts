@@ -8,7 +8,7 @@ export const STRONG: Scenario = {
   title: "a write succeeds when every replica has it",
   parts: [
     {
-      cluster: { mode: "gossip", propagation: "strong", nodes: "3" },
+      cluster: { mode: "gossip", propagation: "strong", versioning: "counter", nodes: "3" },
       text: "Three replicas. Each accepts writes, and acknowledges a write when all replicas have it.",
       steps: [
         { text: "A client of n1 writes x.", at: "n1", run: "put x 1", answers: ["ok"], holds: { x: ["1", "1", "1"] } },
@@ -21,14 +21,14 @@ export const STRONG: Scenario = {
         },
         { text: "n3 is killed.", at: "n1", run: "kill n3", answers: ["ok"], holds: { x: ["1", "1", "down"] } },
         {
-          text: "Now no write can succeed: n1 waits for n3 until the timeout. n1 and n2 keep the new value.",
+          text: "Now no write can succeed: n1 waits for n3 until the timeout. The write is not acknowledged, although n1 and n2 keep it.",
           at: "n1",
           run: "put x 2",
           answers: ["partial: held by 2 of 3 replicas in time"],
           holds: { x: ["2", "2", "down"] },
         },
         {
-          text: "n3 restarts with the data on its disk. The write was sent only once, while n3 was down.",
+          text: "n3 restarts with the data on its disk. It lacks only the write that was not acknowledged.",
           at: "n1",
           run: "start n3",
           answers: ["ok"],
@@ -36,16 +36,25 @@ export const STRONG: Scenario = {
           holds: { x: ["2", "2", "1"] },
         },
         {
-          text: "So a client of n3 reads the old value.",
+          text: "The client repeats its write. Now all replicas store it, so it is acknowledged.",
+          at: "n1",
+          run: "put x 2",
+          answers: ["ok"],
+          pauseMs: DISCONNECT_MS,
+          holds: { x: ["2", "2", "2"] },
+        },
+        {
+          text: "From then on, n3 returns it too.",
           at: "n3",
           run: "get x",
-          answers: ["1"],
-          holds: { x: ["2", "2", "1"] },
+          answers: ["2"],
+          holds: { x: ["2", "2", "2"] },
         },
       ],
     },
   ],
-  conclusion: "Waiting for all replicas makes every read fresh, but a single dead replica blocks all writes.",
+  conclusion:
+    "If writes wait for all replicas, no read misses a write that was acknowledged. But a single dead replica blocks all writes.",
 };
 
 export const EVENTUAL: Scenario = {
@@ -54,7 +63,7 @@ export const EVENTUAL: Scenario = {
   parts: [
     {
       cluster: { mode: "gossip", propagation: "eventual", replicationDelay: SLOW_REPLICATION_MS, nodes: "3" },
-      text: "Three replicas. Messages between them take two seconds, to make the delay visible.",
+      text: "Three replicas. Messages between them take two seconds, to make the delay visible. The version of a value is the time of its write, in seconds since 1970, and the latest one wins.",
       steps: [
         {
           text: "A client of n1 writes x, which is acknowledged immediately. Only n1 has it.",
@@ -110,7 +119,7 @@ export const CONCURRENT: Scenario = {
     },
     {
       cluster: { mode: "gossip", versioning: "vector-clock", replicationDelay: SLOW_REPLICATION_MS, nodes: "3" },
-      text: "The same with vector clocks: a version contains the number of updates that it has seen from each node.",
+      text: "The same with vector clocks: a version counts the writes of each node that it includes. [n1:1] is the first write at n1.",
       steps: [
         {
           text: "A client of n1 writes x.",
@@ -127,7 +136,7 @@ export const CONCURRENT: Scenario = {
           holds: { x: ["apple", "pear", "-"] },
         },
         {
-          text: "Neither write has seen the other, so every replica keeps both as siblings.",
+          text: "[n1:1] does not include [n2:1], nor the other way round. So the writes are concurrent, and every replica keeps both as siblings.",
           holds: { x: ["apple & pear", "apple & pear", "apple & pear"] },
         },
         {
@@ -138,7 +147,7 @@ export const CONCURRENT: Scenario = {
           holds: { x: ["apple & pear", "apple & pear", "apple & pear"] },
         },
         {
-          text: "It writes a merged value. The request contains the context of the read, so the new value replaces both.",
+          text: "It writes a merged value. The request contains the clocks that it has read, so the new clock includes both, and the new value replaces both.",
           at: "n3",
           run: "put x fruit salad",
           answers: ["ok"],
@@ -156,8 +165,15 @@ export const BASIC_QUORUM: Scenario = {
   title: "quorums of two out of three replicas",
   parts: [
     {
-      cluster: { mode: "quorum", readQuorum: "2", writeQuorum: "2", readRepair: "off", nodes: "3" },
-      text: "N = 3, R = 2, W = 2: a write waits for two replicas and a read asks two, so they share at least one.",
+      cluster: {
+        mode: "quorum",
+        readQuorum: "2",
+        writeQuorum: "2",
+        readRepair: "off",
+        versioning: "vector-clock",
+        nodes: "3",
+      },
+      text: "N = 3, R = 2, W = 2: a write waits for two replicas and a read asks two, so they share at least one. Each value has a vector clock: [n1:2] includes the first two writes at n1.",
       steps: [
         { text: "A client of n1 writes x.", at: "n1", run: "put x 1", answers: ["ok"], holds: { x: ["1", "1", "1"] } },
         { text: "n3 is killed.", at: "n1", run: "kill n3", answers: ["ok"], holds: { x: ["1", "1", "down"] } },
@@ -177,7 +193,7 @@ export const BASIC_QUORUM: Scenario = {
           holds: { x: ["2", "2", "1"] },
         },
         {
-          text: "A read from n3 asks one more replica and returns the newer value.",
+          text: "A read from n3 asks one more replica. [n1:2] includes [n1:1], so it returns the newer value.",
           at: "n3",
           run: "get x",
           answers: ["2"],

@@ -50,10 +50,24 @@ test("Tab completes commands, nodes and known keys", () => {
 
 test("states are printed with one row per node and one column per key", () => {
   const states = [
-    ["n1", { x: [1], y: ["b", "a"] }],
-    ["n2", { x: [null] }],
+    [
+      "n1",
+      {
+        x: [{ value: 1 }],
+        y: [
+          { value: "b", version: "n2:1" },
+          { value: "a", version: "n1:1" },
+        ],
+      },
+    ],
+    ["n2", { x: [{ value: null }] }],
     ["n3", null],
   ] as const;
-  expect(formatStates(states)).toEqual(["    x  y", "n1  1  a & b", "n2  -  -", "n3  (no answer)"]);
+  expect(formatStates(states)).toEqual([
+    "    x            y",
+    "n1  1            a [n1:1] & b [n2:1]",
+    "n2  -            -",
+    "n3  (no answer)",
+  ]);
   expect(formatStates([["n1", {}]])).toEqual(["n1  (empty)"]);
 });

@@ -54,11 +54,12 @@ test("the JSON output has every command, every reply and the state of every repl
   const { stdout } = await kvtest(["demo", "read-repair", "--json"]);
   const result = JSON.parse(stdout) as ScenarioResult;
   expect(result).toMatchObject({ name: "read-repair", asExpected: true });
+  const first = { x: [{ value: 1, version: "n1:1" }] };
   expect(result.parts[0]!.steps[0]).toEqual({
     text: "A client writes x.",
     typed: "n1> put x 1",
     answer: ["ok"],
-    states: { n1: { x: [1] }, n2: { x: [1] }, n3: { x: [1] } },
+    states: { n1: first, n2: first, n3: first },
     deviations: [],
   });
   const [part] = result.parts;

@@ -17,7 +17,7 @@ import { hashJson } from "./digest.js";
 import { isArray, isCount, isObject, sameJson } from "../../../../checker/base/json.js";
 import { isBootEntry, Incarnation } from "./incarnation.js";
 import type { Core, Effect, Input, Members, Now } from "./protocol.js";
-import type { Versioning } from "./versioning.js";
+import { listVersions, type Versioning } from "./versioning.js";
 
 type Message<State extends Json> =
   /** `op` null: no reply is expected. */
@@ -125,7 +125,8 @@ export class GossipCore<State extends Json> implements Core {
         break;
       case "dump": {
         const values = [...this.#state].map(([key, state]) => [key, this.#versioning.values(state)] as const);
-        answer({ ok: true, value: Object.fromEntries(values) });
+        const versions = request.versions && { versions: listVersions(this.#versioning, this.#state) };
+        answer({ ok: true, value: Object.fromEntries(values), ...versions });
         break;
       }
       case "health": {

@@ -37,6 +37,7 @@ export const lastWriteWins: Versioning<State> = {
   merge: (a, b) => (isLater(b, a) ? b : a),
   read: (state) => ({ ok: true, value: state?.value ?? null }),
   values: ({ value, deleted }) => (deleted === true ? [] : [value]),
+  describeVersions: ({ clockMs, node }) => [`${(clockMs / 1000).toFixed(3)} s at ${node}`],
   deletedMs: ({ clockMs, deleted }) => (deleted === true ? clockMs : null),
   sequence: (state, node) => (state.node === node ? state.sequence : 0),
 };

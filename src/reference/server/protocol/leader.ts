@@ -196,7 +196,11 @@ export class LeaderCore implements Core {
         answer({ ok: false, error: "unsupported", message: "leader mode without elections has no voters" });
         break;
       case "dump":
-        answer({ ok: true, value: this.#versions.dump() });
+        answer({
+          ok: true,
+          value: this.#versions.dump(),
+          ...(request.versions && { versions: this.#versions.describe() }),
+        });
         break;
       case "health":
         answer({ ok: true, value: this.#health() });

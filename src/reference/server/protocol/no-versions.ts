@@ -16,6 +16,7 @@ export const noVersions: Versioning<Plain> = {
   merge: (_a, b) => b,
   read: (state) => ({ ok: true, value: state?.value ?? null }),
   values: ({ value }) => [value],
+  describeVersions: () => [],
   deletedMs: () => null,
   sequence: () => 0,
 };
@@ -33,6 +34,7 @@ export const counterVersions: Versioning<Counted> = {
   merge: (a, b) => (b.version > a.version ? b : a),
   read: (state) => ({ ok: true, value: state?.value ?? null }),
   values: ({ value }) => [value],
+  describeVersions: ({ version }) => [`version ${version}`],
   deletedMs: () => null,
   sequence: () => 0,
 };

@@ -85,6 +85,7 @@ export function vectorClocks({ siblings, entriesMax }: VectorClockOptions): Vers
       return { ok: true, value, siblings: values, context };
     },
     values: (state) => state.flatMap(({ value, deletedMs }) => (deletedMs === undefined ? [value] : [])),
+    describeVersions: (state) => state.filter(({ deletedMs }) => deletedMs === undefined).map(formatClock),
     deletedMs: (state) =>
       state.some(({ deletedMs }) => deletedMs === undefined)
         ? null
@@ -111,6 +112,18 @@ function contextOf(state: State): Vector {
     for (const [name, count] of Object.entries(seen)) saw(name, count);
   }
   return Object.fromEntries(context);
+}
+
+/**
+ * `n1:2 n2:1`: how many writes of each node the value includes. A write may have missed earlier ones of its own coordinator.
+ * Those are named, because it would otherwise seem to replace them: `n1:3 without n1:2`.
+ */
+function formatClock(sibling: Sibling): string {
+  const { node, counter, seen } = sibling;
+  const counts = Object.entries(contextOf([sibling])).map(([name, count]) => `${name}:${count}`);
+  const [first, last] = [countOf(seen, node) + 1, counter - 1];
+  const missed = first > last ? "" : ` without ${node}:${first}${first < last ? `..${last}` : ""}`;
+  return counts.sort().join(" ") + missed;
 }
 
 /** When each node wrote last, according to these siblings. */

@@ -61,6 +61,11 @@ export class VersionStore {
     return Object.fromEntries([...this.#state].map(([key, { value }]) => [key, [value]]));
   }
 
+  /** The version of each key, as text for people. */
+  describe(): { readonly [key: string]: readonly string[] } {
+    return Object.fromEntries([...this.#state].map(([key, { version }]) => [key, [`version ${version}`]]));
+  }
+
   /** The entries for a compacted log. Each of the `groups` becomes a single entry. */
   entries(groups: readonly ReadonlySet<string>[]): Json[] {
     const grouped = new Set(groups.flatMap((keys) => [...keys]));

@@ -35,8 +35,17 @@ export interface Versioning<State extends Json> {
   read(state: State | null): ReadReply;
   /** All values that a reader can see. Empty for a deleted key. */
   values(state: State): readonly Json[];
+  /** The version of each of these values, as text for people. Empty if values have no versions. */
+  describeVersions(state: State): readonly string[];
   /** The coordinator's clock when the key was deleted, ms since 1970; null if it is not deleted. */
   deletedMs(state: State): number | null;
   /** The greatest sequence number of this node's writes in the state; 0 if there are none. */
   sequence(state: State, node: NodeName): number;
 }
+
+/** The versions of all keys, for a dump. */
+export const listVersions = <State extends Json>(
+  versioning: Versioning<State>,
+  states: Iterable<readonly [string, State]>,
+): ReadReply["versions"] =>
+  Object.fromEntries([...states].map(([key, state]) => [key, versioning.describeVersions(state)]));

@@ -30,8 +30,8 @@ export type Request =
   | ({ readonly op: "txn"; readonly ops: readonly MicroOp[] } & Retried)
   /** Adds or removes one node. raft: as a voter. quorum: on the ring, if there is one. */
   | { readonly op: "voters"; readonly change: "add" | "remove"; readonly node: NodeName }
-  /** The state of this replica alone. */
-  | { readonly op: "dump" }
+  /** The state of this replica alone. `versions`: also the version of each value (gossip, quorum and leader mode). */
+  | { readonly op: "dump"; readonly versions?: true }
   | { readonly op: "health" };
 
 /**
@@ -66,6 +66,8 @@ export type Reply =
       /** read: all siblings, when more than one. */
       readonly siblings?: readonly Json[];
       readonly context?: Json;
+      /** dump, if it asked for them: key -> the version of each sibling, as text for people. */
+      readonly versions?: { readonly [key: string]: readonly string[] };
     }
   | { readonly ok: false; readonly error: ReplicaError; readonly message: string; readonly leader?: NodeName };
 

@@ -27,7 +27,7 @@ import { type ReplicaContext, sendMessage } from "./context.js";
 import { decodeMessage, type QuorumMessage } from "./message.js";
 import { RangeTransfer } from "./range-transfer.js";
 import { KeyPlacement } from "./key-placement.js";
-import type { Versioning } from "../protocol/versioning.js";
+import { listVersions, type Versioning } from "../protocol/versioning.js";
 
 export class QuorumCore<State extends Json> implements Core {
   readonly #context: ReplicaContext<State>;
@@ -141,9 +141,12 @@ export class QuorumCore<State extends Json> implements Core {
           effects.push({ kind: "reply", id, reply: { ok: false, error: "unsupported", message } });
         }
         break;
-      case "dump":
-        effects.push({ kind: "reply", id, reply: { ok: true, value: this.#dump() } });
+      case "dump": {
+        const { store, versioning } = this.#context;
+        const versions = request.versions && { versions: listVersions(versioning, store.entries()) };
+        effects.push({ kind: "reply", id, reply: { ok: true, value: this.#dump(), ...versions } });
         break;
+      }
       case "health":
         effects.push({ kind: "reply", id, reply: { ok: true, value: this.#health() } });
         break;

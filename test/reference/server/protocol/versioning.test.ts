@@ -108,3 +108,14 @@ test("with vector clocks, a value is replaced only by writes that have seen it",
 
 /** The state of a replica that has no writes. */
 const empty: ReturnType<typeof vectorClock.write> = [];
+
+test("the clocks of two siblings show that neither includes the other, also if they have the same coordinator", () => {
+  const at = (node: string) => ({ node, clockMs: 0, sequence: 1 });
+  const first = vectorClock.write(null, { value: "a" }, at("n1"));
+  const second = vectorClock.write(first, { value: "b" }, at("n1"));
+  const context = { n1: 1 };
+  const describe = (node: string) =>
+    vectorClock.describeVersions(vectorClock.write(second, { value: "c", context }, at(node)));
+  expect(describe("n2")).toEqual(["n1:2", "n1:1 n2:1"]);
+  expect(describe("n1")).toEqual(["n1:3 without n1:2", "n1:2"]);
+});
