@@ -28,6 +28,7 @@ export interface DatabaseClient {
   connect?(): Promise<void>;
   /** Resolves with null when the key does not exist. */
   read?(key: string, options: OperationOptions): Promise<Json>;
+  /** Resolves when the database has acknowledged the write. */
   write?(key: string, value: Json, options: OperationOptions): Promise<void>;
   /**
    * Removes the key. The history has a write of null. Throw DefiniteError("mismatch") if the node did not have the key, and may
@@ -63,9 +64,9 @@ export interface DatabaseClient {
   /** Frees the lock if this owner holds it. Throws DefiniteError("mismatch") if not. */
   releaseLock?(name: string, options: LockOptions): Promise<void>;
   /**
-   * For the workload `lock`, instead of those three, if a library renews the lock by itself: takes the lock, calls `work` with the
-   * signal that it is lost and the fencing token if there is one, and releases it when `work` resolves. If it does not get the
-   * lock soon, it returns or throws without calling `work`.
+   * For the workload `lock`, instead of those three, if a library renews the lock by itself: takes the lock, calls `work(lost, token)`
+   * with the signal that it is lost and the fencing token if there is one, and releases it when `work` resolves. If it does not
+   * get the lock soon, it returns or throws without calling `work`.
    *
    * @example
    * withLock: (name, work, { leaseMs }) => redlock.using([name], leaseMs, work)

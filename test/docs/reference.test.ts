@@ -124,11 +124,30 @@ test("the reference has every field that the schema of a definition accepts, wit
   const checker = program.getTypeChecker();
   const exported = checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!);
   const explained = new Set<string>();
+  /** A method is shown as it is written in JavaScript, with the options that it gets, and with its result. */
+  const formatField = (field: ts.Symbol): string => {
+    const method = field.valueDeclaration;
+    if (method === undefined || !ts.isMethodSignature(method)) return `\`${field.name}\``;
+    const parameters = method.parameters.map((parameter) => {
+      if (parameter.name.getText() !== "options") return parameter.name.getText();
+      const names = checker
+        .getTypeAtLocation(parameter)
+        .getProperties()
+        .map(({ name }) => name);
+      // Only kvtest's own clients use `onExchange`.
+      return `{ ${names.filter((name) => name !== "onExchange").join(", ")} }`;
+    });
+    return `\`${field.name}(${parameters.join(", ")}): ${method.type!.getText()}\``;
+  };
   const listFields = (type: string) =>
     checker
       .getDeclaredTypeOfSymbol(checker.getAliasedSymbol(exported.find(({ name }) => name === type)!))
       .getProperties()
-      .map((field) => ({ name: field.name, text: ts.displayPartsToString(field.getDocumentationComment(checker)) }))
+      .map((field) => ({
+        name: field.name,
+        shown: formatField(field),
+        text: ts.displayPartsToString(field.getDocumentationComment(checker)),
+      }))
       .filter(({ text }) => !/Set by (?:kvtest|`--)/.test(text));
   expect(
     listFields(TYPES.Database)
@@ -138,13 +157,13 @@ test("the reference has every field that the schema of a definition accepts, wit
   const sections = Object.entries(TYPES).flatMap(([title, type]) => {
     const fields = listFields(type);
     const rows = fields.filter(({ text }) => text !== "" && !explained.has(text));
-    const others = fields.filter((field) => !rows.includes(field)).map(({ name }) => `\`${name}\``);
+    const others = fields.filter((field) => !rows.includes(field)).map(({ shown }) => shown);
     for (const { text } of rows) explained.add(text);
     return [
       `## ${title}`,
       formatTable(
         ["field", "meaning"],
-        rows.map(({ name, text }) => [`\`${name}\``, text]),
+        rows.map(({ shown, text }) => [shown, text]),
       ),
       ...(others.length === 0 ? [] : [`Also: ${others.join(", ")}.`]),
     ];
