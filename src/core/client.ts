@@ -12,7 +12,7 @@ export interface Completion {
   readonly siblings?: readonly Json[];
 }
 
-/** Used by one process at a time. `invoke` resolves for every failure of the database, and rejects only for bugs in kvtest. */
+/** Used by one process at a time. `invoke` resolves for every failure of the database, and rejects only for bugs in kvtest or in a user's client. */
 export interface Client {
   /** Connects before the first operation, for clients whose connections take long. */
   connect?(): Promise<unknown>;

@@ -10,6 +10,7 @@ import type { Client, Completion, Exchange } from "../core/client.js";
 import { isNestedTooDeeply, NESTING_MAX } from "../core/nesting.js";
 import { type ErrorName, completionTypeOf } from "../core/outcome.js";
 import { hideSecrets } from "../core/secrets.js";
+import { checkResult, ClientMistake, requireWaiting } from "./client-mistakes.js";
 import {
   type CustomOperation,
   type DatabaseClient,
@@ -46,6 +47,8 @@ export interface AdapterClientOptions {
   readonly encoding?: Encoding;
   /** Whether the test claims that every node knows the latest write. Default: no. */
   readonly isFresh?: boolean;
+  /** Whether to make sure that writes wait for their replies. Default: no. */
+  readonly checksWaiting?: boolean;
   /** Called for an exception that the client library threw in a callback of its own. The client is then replaced. */
   readonly onUncaught: (message: string) => void;
   /** Called after each request of a template. `operation`: the index of its invocation in the history, if it has one. */
@@ -75,6 +78,8 @@ export class AdapterClient implements Client {
   #opened: OpenedClient | null = null;
   /** Rejects the operation in progress. */
   #fail: ((error: Error) => void) | null = null;
+  /** How often each write has been called. */
+  readonly #calls = new Map<string, number>();
 
   constructor(options: AdapterClientOptions) {
     this.#options = options;
@@ -99,6 +104,8 @@ export class AdapterClient implements Client {
   async invoke(op: Invocation, operation?: number): Promise<Completion> {
     const { home, timeoutMs, mapping = null, operations, encoding = PLAIN, onExchange } = this.#options;
     const steps = mapping === null ? null : mapping.steps(op.f, op.value);
+    // A read-only transaction has no effect, whatever its outcome.
+    const isRead = steps === null ? !effectsOf(op.f, op.value, operations).writes : isReadOnlyTxn(steps);
     const abort = new AbortController();
     const options: OperationOptions = {
       // A signal costs as much as a request to Redis, so it is made only for clients that use it.
@@ -117,19 +124,24 @@ export class AdapterClient implements Client {
           abort.abort();
         });
       });
-      const done = runForeignCode(onError, () =>
+      const send = (): Promise<Json | void> =>
         steps === null
           ? this.#perform(client, op, options)
           : transact(client, steps, encoding.prefix, abort.signal).then(
               (results) => mapping?.result(op.f, op.value, results) ?? null,
-            ),
-      );
+            );
+      const isWatched = !isRead && operation !== undefined && this.#countWrite(op.f);
+      const done = runForeignCode(onError, isWatched ? () => requireWaiting(op.f, send) : send);
       // When the timeout wins the race, a later rejection must not count as unhandled.
       done.catch(() => undefined);
-      const value = await Promise.race([done, failure]);
+      const result = await Promise.race([done, failure]);
+      const value = result ?? null;
       if (isNestedTooDeeply(value)) throw new Error(`the answer is nested more than ${NESTING_MAX} levels deep`);
+      if (operations !== undefined) checkResult(op.f, result, isRead);
       return { type: "ok", value, node: home };
     } catch (error) {
+      // A probe is not part of the history, so it only fails.
+      if (error instanceof ClientMistake && operation !== undefined) throw error;
       const name = toErrorName(error);
       // A delete found nothing. A stale node may have ignored it, or may pass it on to nodes that have the key.
       if (name === "mismatch" && steps === null && op.f === "write" && op.value === null)
@@ -139,8 +151,6 @@ export class AdapterClient implements Client {
       // A late reply on this client could be taken for the reply to the next operation.
       if (!(error instanceof DefiniteError)) this.close();
       if (REFUSALS.has(name)) await sleep(REFUSED_DELAY_MS, this.#time);
-      // A read-only transaction has no effect, whatever its outcome.
-      const isRead = steps === null ? !effectsOf(op.f, op.value, operations).writes : isReadOnlyTxn(steps);
       const f = isRead ? "read" : op.f;
       return { type: completionTypeOf(name, f), value: op.value, node: home, error: describeError(error) };
     } finally {
@@ -161,7 +171,18 @@ export class AdapterClient implements Client {
     }
   }
 
-  #perform(client: DatabaseClient, op: Invocation, options: OperationOptions): Promise<Json> {
+  /**
+   * Returns whether to watch this call, which is too slow for all of them. The first call may wait for a connection, so it is the
+   * second one. Libraries for locks and jobs work in the background by design.
+   */
+  #countWrite(f: string): boolean {
+    const { checksWaiting = false, locks, jobLeaseMs } = this.#options;
+    const count = (this.#calls.get(f) ?? 0) + 1;
+    this.#calls.set(f, count);
+    return count === 2 && checksWaiting && locks === undefined && jobLeaseMs === undefined;
+  }
+
+  #perform(client: DatabaseClient, op: Invocation, options: OperationOptions): Promise<Json | void> {
     const { operations, encoding = PLAIN, locks, jobLeaseMs: leaseMs } = this.#options;
     if (locks !== undefined) return holdLock(locks, client, op, { ...options, name: encoding.prefix + op.key });
     if (leaseMs !== undefined) return performJob(client, op, `${encoding.prefix}jobs`, { ...options, leaseMs });
@@ -247,7 +268,7 @@ async function performBuiltIn(
   op: Invocation,
   encoding: Encoding,
   options: OperationOptions,
-): Promise<Json> {
+): Promise<Json | void> {
   const name = encoding.prefix + (op.key ?? "");
   // The workloads have generated the values.
   switch (op.f) {
@@ -328,7 +349,7 @@ async function perform(
   op: Invocation,
   encoding: Encoding,
   options: OperationOptions,
-): Promise<Json> {
+): Promise<Json | void> {
   const key = encoding.encodeKey(op.key ?? "");
   const encode = (value: Json): Json => encoding.encodeValue(op.key ?? "", value);
   switch (op.f) {
@@ -365,7 +386,7 @@ async function perform(
       const method = (client as { readonly [f: string]: CustomOperation | undefined })[op.f];
       if (typeof method !== "function") throw new DefiniteError("unsupported", `the database client has no ${op.f}`);
       const context = { key: op.key === null ? null : key, process: op.process, ...options };
-      return (await method.call(client, op.value, context)) ?? null;
+      return method.call(client, op.value, context);
     }
   }
 }

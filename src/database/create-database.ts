@@ -320,6 +320,7 @@ function describeClients(
         jobLeaseMs: check?.name === "jobs" ? Number(options["lease"]) : undefined,
         encoding,
         isFresh: test.claims.includes("linearizable"),
+        checksWaiting: !test.database.isBuiltIn && definition.preflight !== false,
         onExchange,
         onUncaught: (message) => {
           const error = `${home} ${message}`;

@@ -147,9 +147,9 @@ export const fillTemplate = (template: string, values: { readonly [name: string]
   template.replace(/\{(\w+)\}/g, (whole, name: string) => (Object.hasOwn(values, name) ? (values[name] ?? "") : whole));
 
 /**
- * A method of a client for an operation of a custom workload. It gets the operation's value, and resolves with its result
- * (undefined: null). `process`: the logical client, which changes after an unknown outcome. Throw a `DefiniteError` only if the
- * operation certainly had no effect.
+ * A method of a client for an operation of a custom workload. It gets the operation's value, and resolves with its result.
+ * Only a write may have none. `process`: the logical client, which changes after an unknown outcome. Throw a `DefiniteError` only if
+ * the operation certainly had no effect.
  */
 export type CustomOperation = (
   value: Json,

@@ -9,6 +9,7 @@ import type { Tolerance } from "../core/database.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
 import type { NetworkKind } from "../core/network.js";
 import { type Options, type Preset, type Values, createPreset } from "../option.js";
+import { ClientMistake } from "./client-mistakes.js";
 import { type ClientWith, type DatabaseClient, fillTemplate } from "./database-client.js";
 import { createTemplateClient, type FindEndpoint } from "./templates/template-client.js";
 import { findTemplates, type TemplateFields } from "./templates/protocols.js";
@@ -232,6 +233,14 @@ export function listOperations(definition: DatabaseDefinition): readonly string[
   const address = { name: "n1", host: "127.0.0.1", port: 0, connect: refuseToConnect };
   const at = { ...address, url: definition.url?.(address) };
   const created = client(at, [at]);
+  if (created instanceof Promise)
+    throw new ClientMistake(
+      "client returned a promise (expected an object with methods; it may have an async connect)",
+    );
+  if (typeof created !== "object" || created === null)
+    throw new ClientMistake(
+      `client returned ${String(created)} (expected an object with methods, as in (at) => ({ ... }))`,
+    );
   const names: string[] = [];
   for (let part: object = created; part !== null && part !== Object.prototype; part = Object.getPrototypeOf(part))
     names.push(...Object.getOwnPropertyNames(part));

@@ -76,3 +76,40 @@ test("a scan stays within the keys of the run, and its rows are recorded without
   const op = { process: 0, f: "txn", key: null, value: [["scan", ["b", "c"], null]], time: 0 };
   expect((await new AdapterClient(options).invoke(op)).value).toEqual([["scan", ["b", "c"], { b: 3 }]]);
 });
+
+/** Calls the operation `f` of a custom workload three times, and resolves with the last result. */
+async function callOwn(kind: "read" | "write", method: () => unknown): Promise<unknown> {
+  const open = () => ({ f: method }) as DatabaseClient;
+  const options = { home: "n1", open, timeoutMs: 1000, operations: { f: kind }, checksWaiting: true, onUncaught() {} };
+  const adapter = new AdapterClient(options);
+  const invoke = (index: number) => adapter.invoke({ process: 0, f: "f", key: null, value: null, time: 0 }, index);
+  await invoke(0);
+  await invoke(2);
+  return (await invoke(4)).value;
+}
+
+const request = () => new Promise<number>((resolve) => setImmediate(resolve, 1));
+
+test.each<[string, "read" | "write", () => unknown, string]>([
+  ["a read that returns nothing", "read", async () => void (await request()), "f returned nothing"],
+  ["a promise in a result", "read", () => ({ level: request() }), "a Promise in its result (an await is missing)"],
+  ["a response instead of its body", "read", () => new Response("1"), "a Response in its result"],
+  ["a number that is none", "read", () => [Number(request())], "NaN in its result"],
+  ["a write that does not wait", "write", () => void request(), "f returned before its request was answered"],
+  [
+    "a write that waits only for its connection",
+    "write",
+    () => Promise.resolve().then(() => void request()),
+    "an await",
+  ],
+])("%s is a mistake of the client, which ends the run", async (_, kind, method, problem) => {
+  await expect(callOwn(kind, method)).rejects.toThrow(problem);
+});
+
+test.each<[string, () => unknown, unknown]>([
+  ["has no result", async () => void (await request()), null],
+  ["blocks instead of waiting", async () => (await Promise.all([Promise.resolve(1), Promise.resolve(2)]))[1], 2],
+  ["waits, and leaves other work behind", () => Promise.race([request(), silence()]), 1],
+])("a write that %s is no mistake", async (_, method, result) => {
+  expect(await callOwn("write", method)).toBe(result);
+});

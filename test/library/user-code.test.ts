@@ -79,3 +79,11 @@ test.each([
 ])("%s is refused", async (_, parts, problem) => {
   await expect(runTest({ ...SIMULATED, ...parts } as Test, { out: freshDir() })).rejects.toThrow(problem);
 });
+
+test.each([
+  ["returns nothing", () => undefined, "client returned undefined (expected an object with methods"],
+  ["is async", () => Promise.resolve({}), "client returned a promise"],
+])("a function for the client that %s is refused", async (_, client, problem) => {
+  const database = { name: "mine", start: { command: "node" }, client };
+  await expect(runTest({ database } as unknown as Test, { out: freshDir() })).rejects.toThrow(problem);
+});

@@ -482,7 +482,7 @@ class Preflight {
       field: this.#field("read"),
       problem: `no read returned ${read.of.value}, which was written`,
       evidence: [...writes.find(({ of }) => of === read.of)!.lines, ...read.lines],
-      advice: `${this.#options.definition.http === undefined ? "compare the read and the write" : "compare the path of the read, and the names in the body of the write,"} with requests that work; if they are right, the nodes may not find each other`,
+      advice: `${this.#options.definition.http === undefined ? "compare the read and the write" : "compare the path of the read, and the names in the body of the write,"} with requests that work${this.#advise("", ", and look for a missing await")}; if they are right, the nodes may not find each other`,
     });
   }
 

@@ -1,0 +1,65 @@
+/** Finds mistakes in the code of a user's client that would otherwise look like violations of the database. */
+
+import { AsyncLocalStorage } from "node:async_hooks";
+import { promiseHooks } from "node:v8";
+import { UsageError } from "../core/usage-error.js";
+
+/** Ends the run without a verdict. */
+export class ClientMistake extends UsageError {
+  constructor(problem: string) {
+    super("the client has a mistake, so the database was not judged:", [problem]);
+  }
+}
+
+/** Checks the result of an operation of a custom workload. A write need not have one. @throws ClientMistake */
+export function checkResult(f: string, result: unknown, isRead: boolean): void {
+  if (result === undefined && isRead)
+    throw new ClientMistake(`${f} returned nothing (expected what it has read, or null if it found nothing)`);
+  const found = findNonJson(result);
+  if (found === null) return;
+  const hint = found === "a Promise" ? "an await is missing" : "expected a value that JSON can hold";
+  throw new ClientMistake(`${f} returned ${found} in its result (${hint})`);
+}
+
+/** Names the first part of a value that the history would record as something else, as it would a Map as {}. */
+function findNonJson(value: unknown): string | null {
+  if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
+  if (typeof value === "bigint" || typeof value === "function") return `a ${typeof value}`;
+  if (typeof value !== "object" || value === null || "toJSON" in value) return null;
+  const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  if (kind !== "Object" && kind !== "Array") return `a ${kind}`;
+  return (
+    Object.values(value)
+      .map(findNonJson)
+      .find((found) => found !== null) ?? null
+  );
+}
+
+/**
+ * Calls a write. No reply can arrive before the event loop goes on. So a write that succeeds sooner, while a promise that it has
+ * created is still pending, did not wait for its request. A client with blocking calls leaves no such promise.
+ *
+ * @throws ClientMistake
+ */
+export async function requireWaiting<Result>(f: string, write: () => Promise<Result>): Promise<Result> {
+  const pending = new Set<Promise<unknown>>();
+  const isInWrite = new AsyncLocalStorage<true>();
+  const stopWatching = promiseHooks.createHook({
+    init: (promise) => void (isInWrite.getStore() && pending.add(promise)),
+    settled: (promise) => void pending.delete(promise),
+  });
+  const done = isInWrite.run(true, write);
+  let hasSucceeded = false;
+  done.then(
+    () => (hasSucceeded = true),
+    () => undefined,
+  );
+  // A tick that is requested by a microtask runs after all microtasks, and before any I/O.
+  await new Promise((resolve) => queueMicrotask(() => process.nextTick(resolve)));
+  stopWatching();
+  isInWrite.disable();
+  if (!hasSucceeded || pending.size === 0) return done;
+  throw new ClientMistake(
+    `${f} returned before its request was answered (an await or a return is missing; if that is intended, set preflight: false)`,
+  );
+}
