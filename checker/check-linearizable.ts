@@ -24,6 +24,7 @@ import {
   mergeResults,
 } from "./linearizability/merge.js";
 import { choose, type ModelChoice } from "./linearizability/split.js";
+import { requireResults, requireUseOfResults } from "./linearizability/test-mistakes.js";
 
 /** The model, and the limits of the search. */
 export interface LinearizableOptions extends ModelChoice {
@@ -40,7 +41,7 @@ export interface LinearizableOptions extends ModelChoice {
 /**
  * Decides linearizability (Herlihy and Wing 1990, section 2.2). `unknown` if the step budget runs out.
  *
- * @throws ModelError if a user's model throws, changes a state, or breaks one of its declarations
+ * @throws ModelError if a user's model throws, changes a state, breaks one of its declarations, or does not get its results
  * @example
  * const { status, because } = checkLinearizable(history, { model: casRegister });
  */
@@ -53,7 +54,12 @@ export function checkLinearizable(
   if (chosen.kind === "none")
     return mergeResults({ model: chosen.name, results: [], stepsMax, problem: chosen.because });
   const { model } = chosen;
-  const { checks, abandoned } = searchKeys(createKeyChecks(model, history, options.initial), stepsMax);
+  const search = (one: typeof model) => searchKeys(createKeyChecks(one, history, options.initial), stepsMax);
+  const { checks, abandoned } = search(model);
+  if (hasViolation(checks)) {
+    requireUseOfResults(model, history);
+    requireResults(model, history, (other) => hasViolation(search(other).checks));
+  }
   const explainedMax = options.explain === false ? 0 : EXPLAINED_MAX;
   const explained = new Set(checks.filter(({ answer }) => answer === "invalid").slice(0, explainedMax));
   const budget = createExplainBudget(checks);
@@ -65,6 +71,8 @@ export function checkLinearizable(
   }));
   return mergeResults({ model: model.name, results: [...results, ...abandoned], stepsMax, problem: null });
 }
+
+const hasViolation = (checks: readonly KeyCheck[]): boolean => checks.some(({ answer }) => answer === "invalid");
 
 /** After a verdict that took less work, the counterexample follows at once. */
 const NOTICEABLE_STEPS = 100_000;
@@ -78,7 +86,7 @@ const SHARED_STEPS = 2_000_000;
 function searchKeys(checks: KeyCheck[], stepsMax: number): { checks: KeyCheck[]; abandoned: KeyResult[] } {
   searchInTurn(checks, Math.min(SHARED_STEPS, stepsMax));
   const abandoned: KeyResult[] = [];
-  let isInvalid = checks.some(({ answer }) => answer === "invalid");
+  let isInvalid = hasViolation(checks);
   for (let i = 0; i < checks.length && !isInvalid; i++) {
     const check = checks[i]!;
     if (!check.isOpen) continue;
@@ -104,7 +112,7 @@ function searchInTurn(checks: readonly KeyCheck[], stepsMax: number): void {
       spent += check.steps - before;
     }
     // One invalid key makes the history invalid. The other keys had the same budget so far; hard ones stay unknown.
-    if (checks.some(({ answer }) => answer === "invalid")) break;
+    if (hasViolation(checks)) break;
     open = open.filter(({ isOpen }) => isOpen);
   }
 }

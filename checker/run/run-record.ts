@@ -29,6 +29,8 @@ export type RunEventValues = {
   readonly late: { readonly ms: number };
   /** The disk that the nodes and the run write to is full. */
   readonly "disk-full": null;
+  /** The method of a user's client for this operation has returned nothing, which the history has as null. Once for each. */
+  readonly "no-result": string;
   /** What the plan did not test, and the ids of the planned faults whose trials did not begin. */
   readonly "left-out": { readonly untested: readonly Remark[]; readonly faults: readonly string[] };
   /** The last trial has ended. What follows is the final phase. */

@@ -10,6 +10,8 @@ export interface Completion {
   readonly node: string;
   readonly error?: string;
   readonly siblings?: readonly Json[];
+  /** The value is null only because a user's client returned nothing. */
+  readonly hasNoResult?: true;
 }
 
 /** Used by one process at a time. `invoke` resolves for every failure of the database, and rejects only for bugs in kvtest or in a user's client. */

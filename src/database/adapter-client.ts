@@ -138,7 +138,7 @@ export class AdapterClient implements Client {
       const value = result ?? null;
       if (isNestedTooDeeply(value)) throw new Error(`the answer is nested more than ${NESTING_MAX} levels deep`);
       if (operations !== undefined) checkResult(op.f, result, isRead);
-      return { type: "ok", value, node: home };
+      return { type: "ok", value, node: home, ...(result === undefined && { hasNoResult: true }) };
     } catch (error) {
       // A probe is not part of the history, so it only fails.
       if (error instanceof ClientMistake && operation !== undefined) throw error;

@@ -60,6 +60,8 @@ export class HistoryWriter {
   #failure: { readonly error: unknown } | null = null;
   readonly #open = new Map<number, Invocation>();
   readonly #retired = new Set<number>();
+  /** The operations for which `no-result` has been recorded. */
+  readonly #withoutResult = new Set<string>();
 
   constructor(file: string | null, { listener = null, time = REAL_TIME, onFailure = null }: HistoryWriterOptions = {}) {
     this.#listeners = listener === null ? [] : [listener];
@@ -115,7 +117,11 @@ export class HistoryWriter {
     this.#open.delete(op.process);
     if (completion.type === "info") this.#retired.add(op.process);
     const { process, f, key } = op;
-    const { type, value, node, error, siblings } = completion;
+    const { type, value, node, error, siblings, hasNoResult } = completion;
+    if (hasNoResult === true && !this.#withoutResult.has(f)) {
+      this.#withoutResult.add(f);
+      this.record("no-result", f);
+    }
     // Not built with spread syntax, because this code runs for every operation while latencies are measured.
     const event: OpEvent = { index: this.#index++, time: this.#nextTime(), process, type, f, key, value, node };
     const whole = error === undefined && siblings === undefined ? event : withExtras(event, completion);

@@ -1,0 +1,80 @@
+/** Before a violation is reported, makes sure that it does not come from a mistake in the user's model or client. */
+
+import { copyOperation, type History, type Operation } from "../history/operation.js";
+import { builtInName, INCONSISTENT, type Model, ModelError } from "../model/model.js";
+import { returnsValue } from "../model/signatures.js";
+import { effective, splitIntoParts } from "./split.js";
+
+/**
+ * The history has null as the result of a method that returned nothing. A violation counts only if it remains without those
+ * results. `isViolated` checks the history with another model.
+ *
+ * @throws ModelError
+ */
+export function requireResults(
+  model: Model<unknown>,
+  history: History,
+  isViolated: (model: Model<unknown>) => boolean,
+): void {
+  const names = (history.run ?? []).flatMap(({ f, value }) =>
+    f === "no-result" && typeof value === "string" ? value : [],
+  );
+  const tried = new Set<string>();
+  const accepted = new Set<string>();
+  const step: typeof model.step = (state, op) => {
+    if (!names.includes(op.f) || op.result !== null) return model.step(state, op);
+    // Any result fits an operation of this type. It must still take effect before its completion.
+    const after = model.step(state, copyOperation(op, { type: "info" }));
+    (after === INCONSISTENT ? tried : accepted).add(op.f);
+    return after;
+  };
+  let needed = names;
+  if (builtInName(model) !== null) needed = names.filter(returnsValue);
+  // A model that does not look at the type accepts none of them either way.
+  else if (names.length > 0 && isViolated({ ...model, step })) needed = [...tried].filter((f) => !accepted.has(f));
+  if (needed.length === 0) return;
+  throw new ModelError(
+    `the client returned nothing for ${needed.join(" and ")}, but the model ${model.name} needs a result: return it, or null if there is none`,
+  );
+}
+
+/**
+ * Finds a model that looks for a result in `value`: for an operation that never has an argument, its answer depends on `value`,
+ * and not on `result`.
+ *
+ * @throws ModelError
+ */
+export function requireUseOfResults(model: Model<unknown>, history: History): void {
+  if (builtInName(model) !== null) return;
+  const operations = effective(history, model);
+  const haveArguments = new Set(operations.flatMap(({ f, value }) => (value === null ? [] : f)));
+  for (const part of splitIntoParts(model, operations)) {
+    // Any states will do, but those of a nearly legal order make the model accept some results.
+    let state = model.init;
+    for (const op of part.operations) {
+      if (!haveArguments.has(op.f) && op.result !== null && dependsOnlyOnValue(model, state, op))
+        throw new ModelError(
+          `the model ${model.name} looks for the result of ${op.f} in op.value, which is its argument (null): use op.result (${JSON.stringify(op.result)})`,
+        );
+      const after = tryStep(model, state, op);
+      if (after !== INCONSISTENT) state = after;
+    }
+  }
+}
+
+function dependsOnlyOnValue(model: Model<unknown>, state: unknown, op: Operation): boolean {
+  const accepts = (value: Operation["value"], result: Operation["result"]): boolean =>
+    tryStep(model, state, copyOperation(op, { value, result })) !== INCONSISTENT;
+  const asRecorded = accepts(null, op.result);
+  const exchanged = accepts(op.result, null);
+  return asRecorded !== exchanged && asRecorded === accepts(null, null) && exchanged === accepts(op.result, op.result);
+}
+
+/** A correct model may throw for operations and states that cannot occur. */
+function tryStep(model: Model<unknown>, state: unknown, op: Operation): unknown {
+  try {
+    return model.step(state, op);
+  } catch {
+    return INCONSISTENT;
+  }
+}
