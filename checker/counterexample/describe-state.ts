@@ -37,9 +37,25 @@ const DESCRIPTIONS: { readonly [model: string]: (state: Json) => string } = {
 
 /** Describes a state of any model. */
 export function describeState(model: Model<unknown>, state: unknown): string {
-  const json = model.show?.(state) ?? toJson(state);
-  return DESCRIPTIONS[builtInName(model) ?? ""]?.(json) ?? `the state is ${formatValue(json, STATE_LENGTH_MAX)}`;
+  const shown = model.show?.(state) ?? state;
+  const describe = DESCRIPTIONS[builtInName(model) ?? ""];
+  return describe?.(toJson(shown)) ?? `the state is ${formatState(shown, STATE_LENGTH_MAX)}`;
 }
+
+/** As JSON, but 3n, NaN and undefined are written as in JavaScript. As 3 or null, they would seem to equal a result. */
+export function formatState(state: unknown, lengthMax: number): string {
+  const mark = (_: string, value: unknown): unknown => {
+    if (typeof value === "bigint") return `${BARE}${value}n`;
+    return value === undefined || (typeof value === "number" && !Number.isFinite(value))
+      ? BARE + String(value)
+      : toPlain(_, value);
+  };
+  return formatValue(toJson(state, mark), lengthMax).replaceAll(BARE_TEXT, "$1");
+}
+
+/** A character that no text contains. It marks those that are printed without quotes. */
+const BARE = "\uffff";
+const BARE_TEXT = /"\uffff([^"]*)"?/g;
 
 function registers(state: Json): string {
   if (state === null || typeof state !== "object" || isArray(state)) return `the registers hold ${formatShort(state)}`;
@@ -48,10 +64,10 @@ function registers(state: Json): string {
 }
 
 /** Converts a state of any model to JSON; null if that is not possible. */
-export function toJson(state: unknown): Json {
+export function toJson(state: unknown, replace = toPlain): Json {
   try {
     // JSON.parse returns JSON.
-    return JSON.parse(JSON.stringify(state, toPlain) ?? "null") as Json;
+    return JSON.parse(JSON.stringify(state, replace) ?? "null") as Json;
   } catch {
     return null;
   }

@@ -5,9 +5,8 @@ import { NO_STEP } from "../linearizability/automaton.js";
 import { Backtracking } from "../linearizability/backtracking.js";
 import type { LongestOrder } from "../linearizability/details.js";
 import type { SearchInput } from "../linearizability/levels.js";
-import { formatValue } from "../history/canonical.js";
 import { shownOperation } from "./counterexample.js";
-import { toJson } from "./describe-state.js";
+import { formatState } from "./describe-state.js";
 import { sentenceOf } from "./object-explain.js";
 
 const STEPS_SHOWN = 6;
@@ -38,7 +37,7 @@ export function findLongestOrder(
   }
   if (left.size === 0) return null;
   const earlier = Math.max(0, order.length - STEPS_SHOWN);
-  const stateAt = (step: number): string => formatValue(toJson(automaton.stateOf(states[step]!)), STATE_LENGTH_MAX);
+  const stateAt = (step: number): string => formatState(automaton.stateOf(states[step]!), STATE_LENGTH_MAX);
   const show = (i: number) => ({ operation: shownOperation(operations[i]!), text: sentenceOf(operations[i]!) });
   return {
     earlier,

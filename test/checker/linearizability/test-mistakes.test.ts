@@ -62,3 +62,14 @@ test("a built-in model needs the result of a dequeue, and not that of an enqueue
   expect(() => check("queue", ["enqueue", 1], ["dequeue", null])).toThrow("returned nothing for dequeue");
   expect(check("queue", ["enqueue", 1], ["dequeue", null, 2]).status).toBe("invalid");
 });
+
+test.each<[unknown, Json, string]>([
+  [3, "3", `the state is 3, but client 0's level returned "3"`],
+  ["3", 3, `the state is "3", but client 0's level returned 3`],
+  [3n, 3, "the state is 3n, but client 0's level returned 3"],
+  [[3n], [3], "the state is [3n], but client 0's level returned [3]"],
+  [Number.NaN, null, "the state is NaN, but client 0's level returned nil"],
+])("a state and a result that differ only in their types are printed differently: %#", (state, result, because) => {
+  const step: Step = (_, op) => (op.f === "fill" ? (state as Json) : INCONSISTENT);
+  expect(check(step, ["fill", 3, null], ["level", null, result]).because).toContain(because);
+});
