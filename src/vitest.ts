@@ -5,9 +5,12 @@ import { type MatcherOptions, matchers } from "./batch/ci/matchers.js";
 
 export { type HistoryLike, toHistory, type MatcherOptions, type MatcherResult, matchers } from "./batch/ci/matchers.js";
 
+/** Makes it a type error to check a promise. */
+type NotPromise<T> = T extends Promise<unknown> ? "an await is missing, as in expect(await runTest(test))" : unknown;
+
 interface HistoryMatchers<R> {
   /** Expects a valid result of `runTest`, or a history with what `kvtest check` requires of its kind. */
-  toBeValid(options?: MatcherOptions): R;
+  toBeValid(this: NotPromise<R>, options?: MatcherOptions): R;
   /** Expects a linearizable history. An unknown verdict fails, also with `.not`. */
   toBeLinearizable(options?: MatcherOptions): R;
   /** Expects that no read is provably stale. */

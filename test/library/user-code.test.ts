@@ -87,3 +87,10 @@ test.each([
   const database = { name: "mine", start: { command: "node" }, client };
   await expect(runTest({ database } as unknown as Test, { out: freshDir() })).rejects.toThrow(problem);
 });
+
+test("a run that is not awaited is a type error, and the matcher says what is missing", async () => {
+  const running = runTest(SIMULATED, { out: freshDir() });
+  // @ts-expect-error: the await is missing
+  expect(() => expect(running).toBeValid()).toThrow("an await is missing");
+  await expect(running).resolves.toBeValid();
+});

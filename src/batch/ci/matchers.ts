@@ -10,8 +10,8 @@ import { checkHistory, type CheckOptions, loadHistory } from "../../../checker/c
 import type { ReadHistory } from "../../../checker/history/reader.js";
 import type { ClaimName, RunVerdict } from "../../../checker/judge.js";
 import { chooseWorkload } from "../../../checker/workload/detect.js";
-import { addFindings } from "../../report/diagnosis-text.js";
-import { diagnose } from "../../report/violations.js";
+import { formatFindings, listUndecided } from "../../report/diagnosis-text.js";
+import { diagnose, type IllustratedViolation } from "../../report/violations.js";
 import { createLimitChecker } from "../../run/limits.js";
 import type { RunResult } from "../../run/result.js";
 
@@ -35,6 +35,8 @@ const OPTIONS_OF_CLAIM: { readonly [claim in ClaimName]?: readonly string[] } = 
 export const toHistory = (given: unknown): History => load(given, {}).history;
 
 function load(given: unknown, options: MatcherOptions): ReadHistory {
+  if (given instanceof Promise)
+    throw new TypeError("the matcher got a promise: an await is missing, as in expect(await runTest(test))");
   if (typeof given === "string" || isHistory(given)) return loadHistory(given, options);
   if (given !== null && typeof given === "object" && Symbol.iterator in given) {
     // Through the reader, which checks events and completes them: `index`, `time` and `key` are optional in JSON lines.
@@ -56,8 +58,19 @@ function decideClaim(read: ReadHistory, claim: ClaimName | null, options: Matche
   return explain(checkHistory(read, { ...options, ...asked }));
 }
 
-const explain = (checked: { readonly history: History; readonly verdict: RunVerdict }): RunVerdict =>
-  checked.verdict.status === "invalid" ? addFindings(checked.verdict, diagnose(checked).violations) : checked.verdict;
+function explain(checked: { readonly history: History; readonly verdict: RunVerdict }): RunVerdict {
+  const { verdict } = checked;
+  return verdict.status === "invalid" ? illustrate(verdict, diagnose(checked).violations) : verdict;
+}
+
+const COLUMNS = 100;
+
+/** The verdict, with each defect and its diagram as the reason, as the command line prints them. */
+function illustrate(verdict: RunVerdict, violations: readonly IllustratedViolation[]): RunVerdict {
+  if (violations.length === 0) return verdict;
+  const lines = ["", "", ...formatFindings(violations, COLUMNS, true), ...listUndecided(verdict)];
+  return { ...verdict, because: lines.join("\n") };
+}
 
 /**
  * An unknown verdict fails the matcher with and without `.not`. So does a history without a successful read and write.
@@ -98,8 +111,8 @@ export const matchers = {
   toBeValid(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
     if (isRunResult(given)) {
       if (options !== undefined) throw new TypeError("a run has been checked already, so toBeValid takes no options");
-      const { verdict, config } = given;
-      const where = `report: ${given.dir}/report.html\nreproduce: ${config.command}`;
+      const verdict = illustrate(given.verdict, given.violations);
+      const where = `report: ${given.dir}/report.html\nreproduce: ${given.config.command}`;
       const because = verdict.status === "valid" ? verdict.because : `${verdict.because}\n${where}`;
       return toResult({ ...verdict, because }, `the run in ${given.dir} is`, "valid", this.isNot === true);
     }

@@ -79,7 +79,7 @@ describe("matchers", () => {
     expect(FRESH).toBeLinearizable();
     expect(STALE).not.toBeLinearizable();
     expect(failureOf(() => expect(STALE).toBeLinearizable())).toMatch(
-      /expected that the history is linearizable: Reads returned old values. Client 1 read 1 after/,
+      /expected that the history is linearizable: \n\n1. Reads returned old values\n +Client 1 read 1 after[^]*client 1 +\|-read -> 1-\|/,
     );
     expect(failureOf(() => expect(FRESH).not.toBeLinearizable())).toContain(
       "expected that the history is not linearizable",
