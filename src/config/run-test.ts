@@ -17,7 +17,7 @@ import type { RunResult, JudgedHistory } from "../run/result.js";
 import { type RunOptions, runInMemory, run } from "../run/run.js";
 import { loadTest, type Origin } from "./load.js";
 import { HOST_OPTIONS, formatOptions, type GivenOptions } from "./options.js";
-import { type PlannedTest, planTest, restoreTest } from "./plan.js";
+import { type PlannedTest, planTest, restoreTest, withOptions } from "./plan.js";
 import { needsUserCode } from "./recorded.js";
 import { requireResources, chooseNetwork } from "./requirements.js";
 import { createPlan } from "./plans/choose-plan.js";
@@ -109,7 +109,7 @@ export async function runTest(
       { ...rest, out, command },
       { signal, observer, env: programs?.env ?? {} },
     );
-    return { ...result, warnings };
+    return { ...result, warnings, rerun: formatRerun(planned) };
   }
   const { hosts: names, via } = readOptions(HOST_OPTIONS, planned.loaded.options, []);
   const hosts = place === "hosts" ? await openHosts(names ?? [], via) : undefined;
@@ -133,7 +133,7 @@ export async function runTest(
         signal: AbortSignal.any([signal, ...(hosts ?? []).map(({ lost }) => lost)]),
       },
     );
-    return { ...result, warnings };
+    return { ...result, warnings, rerun: formatRerun(planned) };
   } finally {
     // After an early error there is no cluster that closes them.
     await Promise.all((hosts ?? []).map((host) => host.close()));
@@ -142,15 +142,30 @@ export async function runTest(
 
 async function loadAndPlan(test: Test): Promise<PlannedTest> {
   const loaded = await loadTest(test, ".");
-  const planned = loaded.ok ? planTest(loaded.value) : loaded;
+  const seed = process.env[SEED_VARIABLE];
+  const planned = loaded.ok
+    ? planTest(seed === undefined ? loaded.value : withOptions(loaded.value, { seed }))
+    : loaded;
   if (planned.ok) return planned.value;
   throw new UsageError("invalid test:", planned.problems);
 }
 
+/** Replaces the seed of every test that a program runs. */
+const SEED_VARIABLE = "KVTEST_SEED";
+
+/** The command line cannot load a test that no file exports, so only the program that has it can repeat it. */
+function formatRerun(planned: PlannedTest): string | undefined {
+  if (!needsUserCode(planned.test) || typeof planned.loaded.origin?.database === "string") return undefined;
+  const words =
+    process.env["VITEST"] === undefined
+      ? ["node", ...process.execArgv, ...process.argv.slice(1)]
+      : ["npx", "vitest", "run"];
+  return `${SEED_VARIABLE}=${planned.test.seed} ${words.map(quoteArgument).join(" ")}`;
+}
+
 /** The run adds its directory. */
 export function formatLikeCommand({ test, loaded: { origin, options } }: PlannedTest): string {
-  // Only the user knows which file would export the test.
-  const file = typeof origin?.database === "string" ? origin.database : "FILE-THAT-EXPORTS-THE-TEST";
+  const file = typeof origin?.database === "string" ? origin.database : undefined;
   const { dbBin, dbImage, hosts, via } = options;
   const words = formatOptions({ db: needsUserCode(test) ? file : undefined, dbBin, dbImage, hosts, via });
   return ["npx kvtest run", ...words.map(quoteArgument), "--like"].join(" ");

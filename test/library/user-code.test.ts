@@ -1,6 +1,6 @@
 /** Tests in code: what happens when the code of a user fails. */
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { faults, gen, type Op, runTest, type Test, UsageError, workloads } from "../../src/index.js";
 import "../../src/vitest.js";
 import { freshDir } from "../cli/kvtest.js";
@@ -93,4 +93,19 @@ test("a run that is not awaited is a type error, and the matcher says what is mi
   // @ts-expect-error: the await is missing
   expect(() => expect(running).toBeValid()).toThrow("an await is missing");
   await expect(running).resolves.toBeValid();
+});
+
+test("a failed test with code of its own shows its counterexample, and a command that repeats its seed", async () => {
+  const stale = {
+    ...SIMULATED,
+    readFrom: "any",
+    writeQuorum: 0,
+    nemesis: ["partition"],
+    checkers: [passing("mine")],
+  } as const;
+  const result = await runTest(stale, { out: freshDir() });
+  expect(() => expect(result).toBeValid()).toThrow(/\|-read -> [^]*\nreproduce: KVTEST_SEED=1 npx vitest run$/);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("KVTEST_SEED", "7");
+  expect((await runTest(stale, { out: null })).config.seed).toBe(7);
 });

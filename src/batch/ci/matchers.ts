@@ -112,7 +112,7 @@ export const matchers = {
     if (isRunResult(given)) {
       if (options !== undefined) throw new TypeError("a run has been checked already, so toBeValid takes no options");
       const verdict = illustrate(given.verdict, given.violations);
-      const where = `report: ${given.dir}/report.html\nreproduce: ${given.config.command}`;
+      const where = `report: ${given.dir}/report.html\nreproduce: ${given.rerun ?? given.config.command}`;
       const because = verdict.status === "valid" ? verdict.because : `${verdict.because}\n${where}`;
       return toResult({ ...verdict, because }, `the run in ${given.dir} is`, "valid", this.isNot === true);
     }
