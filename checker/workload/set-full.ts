@@ -89,7 +89,7 @@ export const checkSetFull = (
       checker,
       because: describeErrors(bad, details, linearizable),
       witness: collectWitness(bad.flatMap(collectProof)),
-      example: listInvocations(collectProof(bad[0]!)),
+      example: listInvocations(collectProof(withFirstAbsence(bad[0]!, read.reads))),
       details,
     };
   }
@@ -98,6 +98,14 @@ export const checkSetFull = (
   const because = `${formatCount(details.stableCount, "element")} stable over ${formatCount(details.reads, "read")}${stale}; no lost or phantom elements`;
   return { status: "valid", checker, because, witness: [], details };
 };
+
+/** The first read that lacks a lost element shows when it was lost. A fault that begins after that read is not the cause. */
+function withFirstAbsence(timeline: ElementTimeline, reads: readonly SetRead[]): ElementTimeline {
+  const { fate, known, lastPresent } = timeline;
+  if (fate !== "lost") return timeline;
+  const since = Math.max(known!.event, lastPresent?.op.invoked ?? -1);
+  return { ...timeline, lastAbsent: reads.find(({ op }) => op.invoked > since)! };
+}
 
 interface KnownSince {
   readonly event: number;

@@ -31,9 +31,11 @@ export interface Recording {
 
 /** When and where something went wrong. */
 export interface Scene {
-  /** The events at which the data was last seen right, and first seen wrong. */
+  /** The first and the last event of the proof. */
   readonly from: number;
   readonly to: number;
+  /** The events at which the data was last known to be right, and first seen wrong. Default: those of the proof. */
+  readonly gap?: { readonly from: number; readonly to: number };
   /** The nodes of its operations. Empty: they are not known, so no fault is named. */
   readonly nodes: readonly string[];
   /** The clients of its operations. Default: not known. */
@@ -46,6 +48,7 @@ export interface Scene {
 /** A fault, and what it did to a node that took part. */
 export interface Cause {
   readonly fault: RecordedFault;
+  /** Empty if nothing shows that it came before the damage. */
   readonly effect: Sentence;
 }
 
@@ -65,7 +68,10 @@ export function findCauses(scene: Scene, { history, faults }: Recording): readon
   );
   if (isolating !== undefined)
     return [
-      { fault: isolating, effect: [" had cut off ", nodePhrase(lost!.node!), " when it acknowledged that write"] },
+      {
+        fault: isolating,
+        effect: [faultPhrase(isolating), " had cut off ", nodePhrase(lost!.node!), " when it acknowledged that write"],
+      },
     ];
   const leaders = nodes.length === 0 ? [] : findLeaders(history, lost?.invoked ?? from, lost?.completed ?? from);
   return faults.flatMap((fault) => {
@@ -73,8 +79,20 @@ export function findCauses(scene: Scene, { history, faults }: Recording): readon
       fault.begin.index < to && endIndex(fault) > from
         ? (describeClientEffect(fault, clients) ?? describeEffect(fault, nodes, leaders))
         : null;
-    return effect === null ? [] : { fault, effect: [...effect, " in between"] };
+    return effect === null ? [] : { fault, effect: describeTiming(fault, effect, scene) };
   });
+}
+
+/** A fault that was already active is only a circumstance. One that began later is named if the data was right until then. */
+function describeTiming(fault: RecordedFault, effect: Sentence, { from, to, gap = { from, to } }: Scene): Sentence {
+  if (endIndex(fault) < gap.from || fault.begin.index > gap.to) return [];
+  if (fault.begin.index > gap.from) return [faultPhrase(fault), ...effect, " in between"];
+  return [
+    endIndex(fault) > to ? "this happened during " : "this began during ",
+    faultPhrase(fault),
+    ", which",
+    ...effect,
+  ];
 }
 
 /** Whether no fault was active during the scene, and none had ever touched its nodes. */
@@ -118,10 +136,10 @@ function describeEffect(fault: RecordedFault, nodes: readonly string[], leaders:
 /** With more, the evidence points to none of them. */
 const NAMED_MAX = 2;
 
-export const describeCauses = (causes: readonly Cause[]): Sentence =>
-  causes.length > NAMED_MAX
-    ? []
-    : joinSentences(...causes.map(({ fault, effect }) => finishSentence([faultPhrase(fault), ...effect])));
+export function describeCauses(causes: readonly Cause[]): Sentence {
+  const named = causes.filter(({ effect }) => effect.length > 0);
+  return named.length > NAMED_MAX ? [] : joinSentences(...named.map(({ effect }) => finishSentence(effect)));
+}
 
 /** The nodes that lost the most links in a partition: its smaller side. */
 function listCutOff(fault: RecordedFault): readonly string[] {

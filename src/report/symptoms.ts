@@ -18,6 +18,7 @@ import { describeExit } from "../../checker/run/survival.js";
 import { clientPhrase, finishSentence, keyPhrase, nodePhrase, type Sentence } from "../../checker/sentence.js";
 import { describeMiss, findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { Verdict } from "../../checker/verdict.js";
+import { completionOf } from "../../checker/workload/evidence.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { hasStopped, type Recording, type Scene } from "./causes.js";
 import { toShownOperation, truncate } from "./chart/format.js";
@@ -156,9 +157,11 @@ function findOperation({ operations }: History, event: number | null): Operation
 /** From the first of the operations to the last. */
 function locate(operations: readonly Pick<Operation, "invoked" | "completed" | "node" | "process" | "client">[]) {
   const at = Math.max(...operations.map(({ invoked }) => invoked));
+  const completions = operations.map(({ invoked, completed }) => completed ?? invoked);
   return {
     from: Math.min(...operations.map(({ invoked }) => invoked)),
-    to: Math.max(...operations.map(({ invoked, completed }) => completed ?? invoked)),
+    to: Math.max(...completions),
+    gap: { from: Math.min(...completions), to: Math.max(...completions) },
     at: operations.length === 0 ? null : at,
     nodes: [...new Set(operations.flatMap(({ node }) => node ?? []))],
     clients: operations.map(clientOf),
@@ -186,6 +189,7 @@ function locateMiss(miss: Miss): Occurrence {
   return {
     ...locate([write, read]),
     from: lastRight.get(read.node) ?? write.invoked,
+    gap: { from: lastRight.get(read.node) ?? completionOf(write), to: completionOf(read) },
     key: read.key,
     count: reads,
     miss,
@@ -202,7 +206,8 @@ function listLosses(misses: readonly Miss[], { history, verdict, details, faults
     const show = (): Example => ({ ...found.show(), why: [why] });
     const seen = [...miss.lastRight].filter(([, invoked]) => invoked > endOf(miss.write));
     const from = Math.max(miss.write.invoked, ...seen.map(([, invoked]) => invoked));
-    return { ...found, from, lost: miss.write, seenAt: seen.map(([node]) => node), count: 1, show };
+    const gap = { from: Math.max(from, completionOf(miss.write)), to: found.to };
+    return { ...found, from, gap, lost: miss.write, seenAt: seen.map(([node]) => node), count: 1, show };
   };
   const { converges } = details;
   const invocations = converges?.lostAt ?? converges?.lost.map(({ invoked }) => invoked) ?? [];
@@ -218,7 +223,8 @@ function listLosses(misses: readonly Miss[], { history, verdict, details, faults
       ", and the write was confirmed. No replica has it",
     ]);
     const show = (): Example => drawOperations(what, [toShownOperation(write)]);
-    return { ...locate([write]), to: history.events, key: write.key, lost: write, show };
+    const gap = { from: completionOf(write), to: history.events };
+    return { ...locate([write]), to: history.events, gap, key: write.key, lost: write, show };
   });
   if (atEnd.length > 0) return atEnd;
   // Without the final state, several reads must agree. After a crash, a newer write may hide the loss.
@@ -330,7 +336,7 @@ function listAnomalies(evidence: Evidence): readonly Candidate[] {
 function findLostAppend(
   anomaly: ExplainedAnomaly,
   { history, details, verdict }: Evidence,
-): Pick<Scene, "from" | "lost" | "seenAt"> | null {
+): Pick<Scene, "from" | "gap" | "lost" | "seenAt"> | null {
   const edge = findStaleEdge(anomaly);
   if (edge === null || details.isolation?.workload !== "list-append" || verdict.lostWrites?.count === 0) return null;
   const [read, write] = [edge.from, edge.to].map((name) =>
@@ -349,7 +355,15 @@ function findLostAppend(
   const later = reads.filter(({ op }) => endOf(op) > read.invoked);
   if (later.length < 2 || later.some(({ hasIt }) => hasIt)) return null;
   const seen = reads.filter(({ op, hasIt }) => hasIt && op.invoked < read.invoked).map(({ op }) => op);
-  return { from: seen.at(-1)?.invoked ?? write.invoked, lost: write, seenAt: seen.map(({ node }) => node) };
+  const from = seen.at(-1)?.invoked ?? write.invoked;
+  const rightUntil = Math.max(from, completionOf(write));
+  const firstWrong = reads.find(({ op }) => op.invoked > rightUntil)?.op ?? read;
+  return {
+    from,
+    gap: { from: rightUntil, to: completionOf(firstWrong) },
+    lost: write,
+    seenAt: seen.map(({ node }) => node),
+  };
 }
 
 /* Nodes */

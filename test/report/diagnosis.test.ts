@@ -73,12 +73,27 @@ test("a write that another node had returned was not lost to the partition, but 
   expect(found[0]!.example).toMatch(/write\. Kill f2 stopped n1 and 2 other nodes in between\.$/);
 });
 
+test("a kill is not named for a write that was acknowledged after the restart", () => {
+  const [invocation, completion] = write("n1", "x", 1);
+  const { found } = explain([invocation!], hit("kill", "f1", "n1"), [completion!], gone("n1", "x"));
+  expect(found[0]!.example).toMatch(/had completed\. No later read returned that write\.$/);
+});
+
+test("a partition is not named for an element that was missing before it began", () => {
+  const missing = call("read")("n1", "s", []);
+  const options = { claims: ["set-full"], workload: { name: "set-full" } } as const;
+  const { found } = explainAs(options, call("add")("n1", "s", 1), missing, isolate("f1", "n1"), missing);
+  expect(found.map(({ checker, why }) => [checker, why])).toEqual([["set-full", []]]);
+});
+
 test("a fault that touched no node that took part is not named, unless it touched the leader", () => {
   const stale = hit("pause", "f1", "n3", write("n1", "x", 1), read("n2", "x", null), read("n2", "x", 1));
   expect(explain(stale).found[0]!.example).toBe(
     "Client 0 read x = nil from n2 after client 0's write of 1 had completed.",
   );
-  expect(explain(mark("leader", "n3"), stale).found[0]!.example).toContain("Pause f1 hit the leader n3 in between.");
+  expect(explain(mark("leader", "n3"), stale).found[0]!.example).toContain(
+    "This happened during pause f1, which hit the leader n3.",
+  );
   const later = explain(stale, write("n1", "y", 1), read("n2", "y", null)).found[0]!;
   expect([later.key, later.circumstances]).toEqual([
     "y",

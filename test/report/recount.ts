@@ -160,7 +160,7 @@ function checkNames({ violation, picture, proof, calls, faults, check }: Found):
     }
   }
   const last = Math.max(...proof.map(({ begin }) => begin));
-  for (const [, id, rest] of text.matchAll(/\b(f\d+) ([^.]*)/g)) {
+  for (const [, id, rest] of text.matchAll(/\b(f\d+),? ([^.]*)/g)) {
     const fault = faults.find((each) => each.id === id);
     check(fault?.effective === true, `the effect of ${id}`);
     const { begin, end, nodes, grudge } = fault!;
@@ -177,6 +177,11 @@ function checkNames({ violation, picture, proof, calls, faults, check }: Found):
         `the write during ${id}`,
       );
     if (said.includes(" in between") && proof.length > 0)
+      check(
+        proof.some((call) => call.begin < begin),
+        `the beginning of ${id}`,
+      );
+    if ((said.includes(" in between") || said.startsWith("which ")) && proof.length > 0)
       check(proof.some((call) => begin < call.end) && proof.some((call) => call.begin < end), `the time of ${id}`);
   }
   if (picture.kind === "replicas") checkReplicas(picture, violation.key!, calls, check);

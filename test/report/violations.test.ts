@@ -120,7 +120,7 @@ test("a stale read names the reader, the writer, and the partition that held the
 test("without that message, the report only says what the fault did", () => {
   for (const messages of [[], [REQUEST], [held("n3")], [REQUEST, held("n2")]]) {
     const [[, , why] = []] = describe(inputOf(historyOf(STALE, CUT), messages));
-    expect(why).toBe("Partition f1 cut the link from n1 to n3 in between.");
+    expect(why).toBe("This happened during partition f1, which cut the link from n1 to n3.");
   }
 });
 
@@ -154,9 +154,13 @@ test("a kill that made the node miss writes is named, and a partition without ef
   const calls = [...STALE, [2, "n1", "read", 1, 30, 32]] as const;
   const killed = [kill("begin", 1.6, { nodes: ["n3"] }), kill("end", 3.5, { effective: true })];
   expect(describe(inputOf(historyOf(calls, idle)))[0]?.[2]).toBe("");
-  expect(describe(inputOf(historyOf(calls, [...idle, ...killed])))[0]?.[2]).toBe("Kill f2 stopped n3 in between.");
+  expect(describe(inputOf(historyOf(calls, [...idle, ...killed])))[0]?.[2]).toBe(
+    "This began during kill f2, which stopped n3.",
+  );
   const both = killed.with(0, kill("begin", 1.6, { nodes: ["n2", "n3"] }));
-  expect(describe(inputOf(historyOf(calls, both)))[0]?.[2]).toBe("Kill f2 stopped n3 and 1 other node in between.");
+  expect(describe(inputOf(historyOf(calls, both)))[0]?.[2]).toBe(
+    "This began during kill f2, which stopped n3 and 1 other node.",
+  );
 });
 
 test("a write that a crash took with it is lost, although a later one replaces it", () => {

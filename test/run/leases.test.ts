@@ -85,7 +85,7 @@ test("a correct lock library passes drawn faults of single clients", async () =>
 test.each<[LibraryBug | ServerBug, RegExp]>([
   ["waits for a renewal that hangs", /\d{4} ms later its library had not yet reported.* cut off client 0/],
   ["tells half a lease late", /had not yet reported/],
-  ["counts the lease from the reply", /\d overlapping.* Delay f\d hit client 1/],
+  ["counts the lease from the reply", /\d overlapping.* during delay f\d, which hit client 1/],
   ["releases the lease of another", /still held it/],
   ["only pretends to renew", /still held it/],
 ])("a lock library that %s is caught", async (bug, expected) => {
