@@ -12,6 +12,7 @@ import { checkConvergence, checkDurability } from "./run/convergence.js";
 import { cutHistory, type History } from "./history/operation.js";
 import { columnsOf } from "./history/operation-columns.js";
 import { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
+import { isModelError } from "./model/model.js";
 import { createModel } from "./model/models.js";
 import { checkAvailability } from "./run/availability.js";
 import { checkPerformance } from "./run/performance.js";
@@ -443,7 +444,14 @@ function runChecker(name: string, check: () => Verdict<unknown> | null): Verdict
     return check();
   } catch (error) {
     const because = `the checker failed: ${errorMessage(error)}`;
-    const details = { stack: (error instanceof Error && error.stack) || null };
+    const mistake = isModelError(error) && { mistakeOfModel: error.message };
+    const details = { stack: (error instanceof Error && error.stack) || null, ...mistake };
     return { status: "unknown", checker: name, because, witness: [], details };
   }
 }
+
+/** What is wrong with the user's model, if that left the verdict unknown. */
+export const listModelMistakes = ({ status, verdicts }: RunVerdict): readonly string[] =>
+  status !== "unknown"
+    ? []
+    : verdicts.flatMap(({ details }) => (details as { readonly mistakeOfModel?: string } | null)?.mistakeOfModel ?? []);

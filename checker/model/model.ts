@@ -16,6 +16,9 @@ export class ModelError extends Error {
   override readonly name = "ModelError";
 }
 
+/** By name, because a user's file may have loaded another copy of the class. */
+export const isModelError = (error: unknown): error is Error => error instanceof Error && error.name === "ModelError";
+
 /**
  * How an operation affects any state.
  * - `read`: never changes it. The search applies it as soon as its result matches.

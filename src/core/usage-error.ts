@@ -1,5 +1,7 @@
 /** The error for mistakes of the user. */
 
+import { isModelError } from "../../checker/model/model.js";
+
 /** Invalid input, with all its problems. The command line prints them without a stack trace and exits with 254. */
 export class UsageError extends Error {
   readonly problems: readonly string[];
@@ -21,6 +23,3 @@ export const isUsageError = (error: unknown): error is Error =>
 /** Whether the operating system refused something, such as `EACCES: permission denied, mkdir 'runs'`. */
 const isSystemError = (error: unknown): error is Error =>
   error instanceof Error && ("syscall" in error || isSystemError(error.cause));
-
-/** By name, because a user's file may have loaded another copy of the class. */
-const isModelError = (error: unknown): error is Error => error instanceof Error && error.name === "ModelError";

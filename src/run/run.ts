@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { errorMessage } from "../../checker/base/text.js";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
-import { judgeHistory } from "../../checker/judge.js";
+import { judgeHistory, listModelMistakes } from "../../checker/judge.js";
 import { finishSentence, sentenceText } from "../../checker/sentence.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { UndoJournal } from "../../nemesis/index.js";
@@ -117,6 +117,8 @@ export async function run(runnable: Runnable, options: RunOptions): Promise<Omit
       rmSync(join(dir, "data"), { recursive: true, force: true });
   }
   updateIndex(out, observer);
+  const mistakes = listModelMistakes(judged.verdict);
+  if (mistakes.length > 0) throw new UsageError("the test has a mistake, so the database was not judged:", mistakes);
   observer.phase("done", dir);
   return { dir, config, ...judged, interrupted: signal.aborted };
 }

@@ -1,6 +1,7 @@
 /** Tests in code: what happens when the code of a user fails. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
+import { defineModel, INCONSISTENT, linearizable } from "../../checker/index.js";
 import { faults, gen, type Op, runTest, type Test, UsageError, workloads } from "../../src/index.js";
 import "../../src/vitest.js";
 import { freshDir } from "../cli/kvtest.js";
@@ -15,6 +16,22 @@ test("a checker that throws makes the run unknown, and its stack trace is kept",
   const { verdict } = await runTest({ ...SIMULATED, checkers: [{ name: "mine", check }] }, { out: freshDir() });
   expect(verdict.status).toBe("unknown");
   expect(JSON.stringify(verdict)).toContain("user-code.test.ts");
+});
+
+test("a model that takes the value of a read for its result ends the run without a verdict", async () => {
+  const model = defineModel<unknown>({
+    name: "cell",
+    init: null,
+    partition: ({ key }) => key,
+    step: (held, { f, value }) => (f === "write" ? value : value === held ? held : INCONSISTENT),
+  });
+  const checkers = [{ ...linearizable(model), name: "mine" }];
+  const running = runTest(
+    { ...SIMULATED, workload: workloads.register({ cas: false }), checkers },
+    { out: freshDir() },
+  );
+  await expect(running).rejects.toThrow(UsageError);
+  await expect(running).rejects.toThrow("looks for the result of read in op.value");
 });
 
 test("a fault of a user that has no effect makes the run unknown", async () => {
