@@ -218,5 +218,7 @@ test("the trial of a follower never hits the leader, whichever node leads", asyn
 
 test("the reference store passes the whole plan", async () => {
   const { verdict } = await runTest(planReference({ ...SMALL, mode: "raft", trials: "all" }), { out: null });
-  expect(`${verdict.status}: ${verdict.because}`).toMatch(/^valid: .*restart after many writes.*each of [23],\d{3} keys/);
+  expect(`${verdict.status}: ${verdict.because}`).toMatch(
+    /^valid: .*restart after many writes.*each of [23],\d{3} keys/,
+  );
 });
