@@ -66,6 +66,8 @@ export type Baseline = {
 
 export type TrialStart = {
   readonly name: string;
+  /** The name of all trials that differ from it only in the node that they hit. Absent: its own. */
+  readonly family?: string;
   /** The ids of the faults that must begin for the run to pass. */
   readonly faults: readonly string[];
   /** The clients do not wait between operations, so none is ever due. */
@@ -113,7 +115,7 @@ export type DataCoverage = {
 type LostService = { readonly lost: readonly FailedService[]; readonly waitedMs: number };
 
 /** The event indexes and times (ms) at which a trial began and its faults had been reverted. */
-export interface RecordedTrial extends Pick<TrialStart, "name" | "faults" | "cast"> {
+export interface RecordedTrial extends Pick<TrialStart, "name" | "family" | "faults" | "cast"> {
   readonly isFullSpeed: boolean;
   readonly from: number;
   readonly reverted: number;
@@ -309,10 +311,11 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
     const own = run.slice(start + 1, starts[i + 1]);
     const stop = own.find(({ f }) => f === "read-back" || f === "final") ?? next;
     const end = own.find(({ f }) => f === "reverted") ?? stop;
-    const { name, faults, isFullSpeed, cast } = fieldsOf(begin?.value);
+    const { name, family, faults, isFullSpeed, cast } = fieldsOf(begin?.value);
     const { role, node, isConfirmed } = fieldsOf(cast);
     return {
       name: typeof name === "string" ? name : "",
+      ...(typeof family === "string" && { family }),
       faults: textsOf(faults),
       ...(typeof node === "string" && {
         cast: { node, ...(typeof role === "string" && { role }), isConfirmed: isConfirmed === true },

@@ -7,6 +7,8 @@ import { type FaultKind, listClients, type TimedFault } from "../../nemesis/faul
 export interface Trial {
   /** In the user's words, such as "leader isolated". */
   readonly name: string;
+  /** The name of all trials that differ from it only in the node that they hit, such as "one node isolated". Absent: its own. */
+  readonly family?: string;
   /** Each step begins when the faults of the one before are reverted, without waiting for the database to recover. */
   readonly steps: readonly Step[];
   /** Its faults name roles (see `listRoles`), which get their nodes when the trial starts. Absent: they name nodes. */

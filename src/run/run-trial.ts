@@ -24,6 +24,7 @@ export async function runTrial(run: Run, planned: Trial): Promise<TrialOutcome> 
   const { trial, cast } = await assignRoles(run, planned);
   history.record("trial", {
     name: trial.name,
+    ...(trial.family !== undefined && { family: trial.family }),
     // A drawn fault may turn out to be impossible when its time comes.
     faults: run.plan.known.length === 0 ? [] : listFaults([trial]).map(({ id }) => id),
     ...(cast && { cast }),

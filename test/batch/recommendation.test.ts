@@ -40,6 +40,8 @@ function kindOf(ms: number, stops: readonly string[] = [], trials: readonly stri
     datacenters: [],
     trials: trials.map((name) => ({
       name,
+      family: name.replace(/^(n\d|leader)/, "one node"),
+      hasRoles: name.startsWith("leader"),
       longestOutageMs: stops.includes(name) ? 1500 : 0,
       hasStopped: stops.includes(name),
     })),

@@ -4,6 +4,7 @@ import * as z from "zod";
 import { isEvidence, nameProperty } from "../../../checker/judge.js";
 import type { Figures, KindFigures } from "../../../checker/run/performance-details.js";
 import { measurePerformance } from "../../../checker/run/performance.js";
+import { listTrials, type RecordedTrial } from "../../../checker/run/run-record.js";
 import type { TestSpec } from "../../core/test-spec.js";
 import { NO_FAULT } from "../../core/trial.js";
 import { truncate } from "../../report/chart/format.js";
@@ -21,7 +22,15 @@ const kindFigures = z.object({
   /** Outside faults. */
   latency,
   /** Only those with faults. */
-  trials: z.array(z.object({ name: z.string(), longestOutageMs: measured, hasStopped: z.boolean() })),
+  trials: z.array(
+    z.object({
+      name: z.string(),
+      family: z.string(),
+      hasRoles: z.boolean(),
+      longestOutageMs: measured,
+      hasStopped: z.boolean(),
+    }),
+  ),
   /** The share of the due operations that were sent, outside faults. */
   sent: measured,
   datacenters: z.array(z.object({ name: z.string(), latency, availability: measured })),
@@ -83,8 +92,8 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
             isFailure: problem.status === "invalid",
           },
     faults: faults.length,
-    read: read && selectFigures(read),
-    write: write && selectFigures(write),
+    read: read && selectFigures(read, listTrials(history)),
+    write: write && selectFigures(write, listTrials(history)),
     stale:
       fresh === null || fresh.reads === 0
         ? null
@@ -101,13 +110,15 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
 const measureSent = ({ ok, fail, info, unsent }: Figures): number | null =>
   unsent === null || ok + fail + info + unsent === 0 ? null : 1 - unsent / (ok + fail + info + unsent);
 
-const selectFigures = (all: KindFigures): z.output<typeof kindFigures> => ({
+const selectFigures = (all: KindFigures, trials: readonly RecordedTrial[]): z.output<typeof kindFigures> => ({
   ok: all.ok,
   throughput: all.throughput,
   latency: (all.duringFaults === null ? all : all.outsideFaults)?.latency ?? null,
-  trials: all.trials.flatMap(({ name, longestOutageMs, hasStopped }) =>
-    all.duringFaults === null || name === NO_FAULT ? [] : { name, longestOutageMs, hasStopped },
-  ),
+  trials: all.trials.flatMap(({ name, longestOutageMs, hasStopped }) => {
+    if (all.duringFaults === null || name === NO_FAULT) return [];
+    const { family = name, cast } = trials.find((trial) => trial.name === name)!;
+    return { name, family, hasRoles: cast !== undefined, longestOutageMs, hasStopped };
+  }),
   sent: measureSent(all.outsideFaults ?? all),
   datacenters: all.datacenters.map(({ name, latency: own, availability }) => ({ name, latency: own, availability })),
 });

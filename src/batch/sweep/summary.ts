@@ -198,21 +198,19 @@ function compareTrials(settings: readonly (readonly MeasuredRun[])[]): readonly 
   const listTrials = (runs: readonly MeasuredRun[], kind: OperationKind) =>
     runs.flatMap((run) => run[kind]?.trials ?? []);
   const lists = settings
-    .map((runs) =>
-      [...new Set([...listTrials(runs, "read"), ...listTrials(runs, "write")].map(({ name }) => name))].sort(),
-    )
-    .filter((names) => names.length > 0);
+    .map((runs) => [...listTrials(runs, "read"), ...listTrials(runs, "write")])
+    .filter((trials) => trials.length > 0);
   const [first = []] = lists;
-  const keepsRoles = first.some((name) => ROLE.test(name)) && lists.every((names) => names.join() === first.join());
-  const nodes = new Set(settings.flat().flatMap(({ config }) => config.nodes));
-  const generalize = (name: string): string =>
-    keepsRoles ? name : name.replace(ROLE, "one node").replace(/\S+/g, (word) => (nodes.has(word) ? "one node" : word));
-  const shared = [...new Set(first.map(generalize))].filter((name) =>
-    lists.every((names) => names.map(generalize).includes(name)),
-  );
+  const listNames = (trials: typeof first): string => [...new Set(trials.map(({ name }) => name))].sort().join();
+  const keepsRoles =
+    first.some(({ hasRoles }) => hasRoles) && lists.every((trials) => listNames(trials) === listNames(first));
+  const generalize = ({ name, family }: (typeof first)[number]): string => (keepsRoles ? name : family);
+  const shared = [...new Set(first.map(generalize))]
+    .sort()
+    .filter((name) => lists.every((trials) => trials.map(generalize).includes(name)));
   return settings.map((runs) =>
     shared.map((name) => {
-      const select = (kind: OperationKind) => listTrials(runs, kind).filter((trial) => generalize(trial.name) === name);
+      const select = (kind: OperationKind) => listTrials(runs, kind).filter((trial) => generalize(trial) === name);
       const read = select("read");
       const write = select("write");
       const measured = [...read, ...write].filter(({ longestOutageMs }) => longestOutageMs !== null);
@@ -220,9 +218,6 @@ function compareTrials(settings: readonly (readonly MeasuredRun[])[]): readonly 
     }),
   );
 }
-
-/** As `createCast` calls them in the names of trials. */
-const ROLE = /\bleader\b|\bone follower\b/;
 
 const explainInvalid = ({ problem, checks }: MeasuredRun): string =>
   checks.find(({ isClaimed, status }) => isClaimed && status === "invalid")?.name ?? problem?.because ?? "invalid";

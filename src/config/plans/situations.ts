@@ -12,7 +12,6 @@ import type { Trial } from "../../core/trial.js";
 
 /** A trial before it has a place in the run. */
 export interface Situation extends Omit<Trial, "steps"> {
-  /** The same for the situations that differ only in the node that they hit. */
   readonly family: string;
   readonly steps: readonly Hold[];
   /** Why it cannot run on this cluster. Absent: it can. */
@@ -71,7 +70,7 @@ const forEach = (
   hold: (node: string) => Hold,
 ): readonly Situation[] =>
   subjects.map(({ node, name }) => ({
-    family: describe("a node"),
+    family: describe("one node"),
     name: describe(name),
     subject: node,
     steps: [hold(node)],

@@ -103,9 +103,10 @@ function toTrial({ steps: holds, ...situation }: Situation, leadMs: number, leng
     leftMs -= forMs;
     return { faults: [fault], forMs, ...(until !== undefined && { until }) };
   });
-  const { name, hasRoles, subject, load, warmUpWrites } = situation;
+  const { name, family, hasRoles, subject, load, warmUpWrites } = situation;
   return {
     name,
+    ...(family !== name && { family }),
     hasRoles,
     subject,
     load,
