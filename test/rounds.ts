@@ -9,14 +9,14 @@ export const isSoakRun = process.env["SOAK"] !== undefined;
 export const rounds = (all: number): number => Math.ceil(all * share);
 
 /**
- * The seed of a randomised test: KVTEST_SEED, or a new one in soak runs, which is printed. Other runs use a fixed seed, so
+ * The seed of a randomised test: TEST_SEED, or a new one in soak runs, which is printed. Other runs use a fixed seed, so
  * that a failure in CI is caused by the change that is tested.
  */
 export function chooseSeed(what: string): number {
-  const given = process.env["KVTEST_SEED"];
+  const given = process.env["TEST_SEED"];
   if (given !== undefined) return Number(given);
   if (!isSoakRun) return 1;
   const seed = Math.floor(Math.random() * 2 ** 31);
-  console.log(`${what}: KVTEST_SEED=${seed}`);
+  console.log(`${what}: TEST_SEED=${seed}`);
   return seed;
 }
