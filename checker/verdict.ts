@@ -29,6 +29,8 @@ export interface Verdict<Details = Json> {
   readonly heldForTrials?: number;
   /** The acknowledged writes that this checker found missing. Absent: it does not measure that, or could not. */
   readonly lostWrites?: LostWrites;
+  /** For data that cannot be read between the trials: for each lost write, the last operation that showed it. */
+  readonly lastSeen?: readonly number[];
 }
 
 export interface LostWrites {

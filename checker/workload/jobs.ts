@@ -48,11 +48,29 @@ export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
   const details = { ...queue.details, taken: taken.length, takenAgain: again };
   const findings = findSecondHolders(withOperations(history, operations.flatMap(toLockOperation)), "job");
   if (findings.length > 0) return reportFindings(CHECKER, findings, details);
-  if (queue.status === "invalid") return { ...queue, checker: CHECKER, details };
+  if (queue.status === "invalid")
+    return {
+      ...queue,
+      checker: CHECKER,
+      details,
+      ...(details.lostCount > 0 && { lastSeen: findLastSightings(history) }),
+    };
   if (queue.status === "unknown") return unknownVerdict(CHECKER, "no job was completed", details);
   if (empty === null) return unknownVerdict(CHECKER, "the queue did not stay empty at the end", details);
   const because = `none of ${formatCount(details.acknowledged, "job")} was lost or had two workers within a lease (${again} taken again)`;
   return { status: "valid", checker: CHECKER, because, witness: [], details };
+}
+
+/** For each job that was acknowledged and never completed, the invocation of the last successful operation on it. */
+function findLastSightings({ operations }: History): readonly number[] {
+  const open = new Map<string, number>();
+  const completed = new Set<string>();
+  for (const op of operations) {
+    const job = canonical(op.f === "enqueue" ? op.value : op.f === "take" ? op.result : (fieldsOf(op)["job"] ?? null));
+    if (op.f === "complete" && op.type !== "fail") completed.add(job);
+    else if (op.type === "ok" && (op.f === "enqueue" || open.has(job))) open.set(job, op.invoked);
+  }
+  return [...open].flatMap(([job, invoked]) => (completed.has(job) ? [] : invoked));
 }
 
 const fieldsOf = ({ value }: Operation): JsonObject => (isObject(value) ? value : {});

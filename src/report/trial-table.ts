@@ -71,12 +71,17 @@ export function tabulateTrials(
   const columns = listColumns(located, evidence);
   const isMeasured = evidence.verdict.verdicts.some(({ checker }) => checker === "statistics");
   const facts = summarizeFaults(history, []);
+  const { lastSeen } = evidence.verdict.verdicts.find((one) => one.lastSeen !== undefined) ?? {};
   const rows = [...new Set(trials.map(({ name }) => name))].map((name) => {
     const runs = trials.filter((trial) => trial.name === name);
     const isWithin = (index: number): boolean => runs.some(({ from, to }) => from < index && index < to);
     const compared = details.converges?.comparisons?.filter(({ at }) => isWithin(at)) ?? [];
     const judgeCell = ({ name: column, status, verdict }: Column): Cell => {
       if (column === AGREEMENT && compared.length > 0) return judgeAgreement(compared);
+      if (column === KEPT && lastSeen !== undefined) {
+        const lost = lastSeen.filter(isWithin).length;
+        return lost === 0 ? YES : countLosses(lost);
+      }
       const all = located.filter((symptom) => [nameColumnOf(symptom, evidence), symptom.checker].includes(column));
       if (column === KEPT && all.length === 0 && compared.length > 0) return judgeLosses(compared);
       const here = all.flatMap(({ occurrences }) => occurrences.filter(({ trial }) => trial?.name === name));

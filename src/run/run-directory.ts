@@ -151,6 +151,7 @@ const storedVerdict = z.object({
       because: z.string(),
       witness: z.array(z.int().nonnegative()),
       details: z.unknown(),
+      lastSeen: z.array(z.int().nonnegative()).exactOptional(),
       heldForTrials: z.int().nonnegative().exactOptional(),
       role: z.enum(["evidence", "limit"]).exactOptional(),
     }),

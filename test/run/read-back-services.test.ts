@@ -73,3 +73,27 @@ test("the keys of the watch workload are read back after every trial, if the cli
   expect((await run(createWatchedStore(false), "watch")).column("writes kept")).toEqual(["yes", "yes", "yes"]);
   expect((await run(createWatchedStore(true), "watch")).column("writes kept").slice(0, 2)).toEqual(["yes", "8 lost"]);
 });
+
+/** With `drops`, it forgets the jobs that it acknowledges during one second of the second trial. */
+function createJobQueue(drops: boolean) {
+  const takenUntilMs = new Map<number, number>();
+  return ({ time, call }: Library): DatabaseClient => ({
+    addJob: (_, job) =>
+      call(() => {
+        if (!drops || Math.abs(time.nowMs() - LOSS_MS) > 500) takenUntilMs.set(job, 0);
+      }),
+    takeJob: (_, { leaseMs }) =>
+      call(() => {
+        const [job = null] = [...takenUntilMs].find(([, untilMs]) => untilMs < time.nowMs()) ?? [];
+        if (job !== null) takenUntilMs.set(job, time.nowMs() + leaseMs + 1000);
+        return job;
+      }),
+    completeJob: (_, job) => call(() => void takenUntilMs.delete(job)),
+  });
+}
+
+test("lost jobs are in the row of their trial, although a queue cannot be read between the trials", async () => {
+  expect((await run(createJobQueue(false), "jobs")).column("writes kept")).toEqual(["yes", "yes", "yes"]);
+  const { column, verdict } = await run(createJobQueue(true), "jobs");
+  expect(column("writes kept")).toEqual(["yes", `${verdict.lostWrites?.count} lost`, "yes"]);
+});
