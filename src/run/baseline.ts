@@ -92,7 +92,7 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
     }
     if (isEnough(best)) return Math.max(1, Math.floor(best.rate));
     // Requests that have timed out may still be in a queue, where they would hold up the single client too.
-    const hasCaughtUp = async () => (await probes[0]!.write(`${PROBE_PREFIX}B0`)).type === "ok";
+    const hasCaughtUp = async () => !isErrorOf(["timeout"], (await probes[0]!.write(`${PROBE_PREFIX}B0`)).error ?? "");
     if (best.hasFailures) await waitFor(run, () => JOIN_MS, hasCaughtUp);
     // Where requests queue up, those of many clients take longer than those of one.
     const alone = await runRound(run, probes.slice(0, 1));
