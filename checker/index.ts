@@ -15,7 +15,6 @@ export { type Initial, withInitial } from "./history/initial.js";
 export type { RecordFunction } from "./history/mapping.js";
 export type { Operation, History } from "./history/operation.js";
 export { pairEvents, Pairing } from "./history/pair.js";
-export { historyOfPicture } from "./history/picture.js";
 export { HistoryReader, type ReadHistory, readHistory, type ReadOptions, type ReadResult } from "./history/reader.js";
 export { fromOperations } from "./history/transactions.js";
 export type { IsolationDetails } from "./isolation/details.js";

@@ -1,7 +1,8 @@
 /** Histories that random tests rarely draw. A plausible one-line mistake gives each of them the wrong verdict. */
 
 import { expect, test } from "vitest";
-import { checkLinearizable, checkWorkload, historyOfPicture, readHistory } from "../../checker/index.js";
+import { checkLinearizable, checkWorkload, readHistory } from "../../checker/index.js";
+import { historyOfPicture } from "./history/picture.js";
 
 function read(events: readonly object[]) {
   const result = readHistory(events.map((event) => JSON.stringify(event)).join("\n"));

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { History } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
-import { eventsOfPicture } from "../../checker/history/picture.js";
+import { eventsOfPicture } from "../checker/history/picture.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { formatSummary } from "../../src/cli/summary.js";
 import { diagnose } from "../../src/report/violations.js";

@@ -3,7 +3,7 @@ import { checkHistory, type CheckOptions } from "../../../checker/check-history.
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { Json } from "../../../checker/history/event.js";
 import { type Initial, observedInitial, withInitial } from "../../../checker/history/initial.js";
-import { historyOfPicture } from "../../../checker/history/picture.js";
+import { historyOfPicture } from "./picture.js";
 import { readHistory } from "../../../checker/history/reader.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
 import { checkWorkload } from "../../../checker/workload/workload.js";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { eventsOfPicture, historyOfPicture } from "../../../checker/history/picture.js";
+import { eventsOfPicture, historyOfPicture } from "./picture.js";
 
 test("a picture describes a history: columns are times, rows are processes", () => {
   const events = eventsOfPicture(`

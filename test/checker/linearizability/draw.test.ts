@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { historyOfPicture } from "../../../checker/history/picture.js";
+import { historyOfPicture } from "../history/picture.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { shownOperation } from "../../../checker/counterexample/counterexample.js";
 import { drawCounterexample } from "../../../checker/counterexample/picture.js";

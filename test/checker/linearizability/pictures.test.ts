@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { historyOfPicture } from "../../../checker/history/picture.js";
+import { historyOfPicture } from "../history/picture.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 
 const check = (picture: string) => checkLinearizable(historyOfPicture(picture));

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Operation } from "../../../checker/history/operation.js";
-import { historyOfPicture } from "../../../checker/history/picture.js";
+import { historyOfPicture } from "../history/picture.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { casRegister, register } from "../../../checker/model/register.js";
 

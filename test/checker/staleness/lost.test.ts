@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { checkConvergence } from "../../../checker/run/convergence.js";
 import { readHistory } from "../../../checker/history/reader.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { historyOfPicture } from "../../../checker/history/picture.js";
+import { historyOfPicture } from "../history/picture.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { endOf, type Operation } from "../../../checker/history/operation.js";
 import { INITIAL_ID, registersOf } from "../../../checker/history/registers.js";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { historyOfPicture } from "../../../checker/history/picture.js";
+import { historyOfPicture } from "../history/picture.js";
 import { findMisses } from "../../../checker/staleness/misses.js";
 import { rounds } from "../../rounds.js";
 import { drawsOf, randomEvents } from "../linearizability/random.js";

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { checkSession, historyOfPicture } from "../../../../checker/index.js";
+import { checkSession } from "../../../../checker/index.js";
+import { historyOfPicture } from "../../../checker/history/picture.js";
 import { inferRoamingSessions } from "./outcome.js";
 
 test("consecutive operations of different clients form a session that changes nodes", () => {

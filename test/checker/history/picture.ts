@@ -1,5 +1,5 @@
 /**
- * Parses histories that are drawn as intervals, as in papers. Tests and documentation use them.
+ * Parses histories that are drawn as intervals, as in papers.
  *
  *     0: |-------w1-------|
  *     1:   |-r1-|    |-r_-|
@@ -11,9 +11,9 @@
  * intervals overlap.
  */
 
-import type { EventType, Json, OpEvent } from "./event.js";
-import type { History } from "./operation.js";
-import { pairEvents } from "./pair.js";
+import type { EventType, Json, OpEvent } from "../../../checker/history/event.js";
+import type { History } from "../../../checker/history/operation.js";
+import { pairEvents } from "../../../checker/history/pair.js";
 
 const INTERVAL = /\|-*([^\s|?!-]+)-*([|?!]?)/g;
 const ENDS: { readonly [mark: string]: EventType } = { "|": "ok", "?": "info", "!": "fail" };
