@@ -8,23 +8,17 @@ const KEY_MAX = 1024;
 /** Micro-operations of one transaction. */
 const OPS_MAX = 1024;
 
+/** The requests without arguments. */
+const PLAIN_OPS = ["dump", "health", "promote"] as const;
+
 /** Returns a string if the request is invalid: what is wrong with it. */
 export function parseRequest(json: Json): Request | NodeRequest | string {
   if (!isObject(json)) return "a request is a JSON object";
   const op = json["op"];
-  switch (op) {
-    case "dump":
-      return json["versions"] === true ? { op, versions: true } : { op };
-    case "health":
-    case "promote":
-      return { op };
-    case "voters":
-      return parseVoters(json);
-    case "delay":
-      return parseDelay(json["ms"]);
-    default:
-      break;
-  }
+  const plain = PLAIN_OPS.find((one) => one === op);
+  if (plain !== undefined) return { op: plain };
+  if (op === "voters") return parseVoters(json);
+  if (op === "delay") return parseDelay(json["ms"]);
   const session = parseSession(json["session"]);
   if (typeof session === "string") return session;
   if (op === "txn") return withSession(parseTxn(json["ops"]), session);

@@ -93,7 +93,10 @@ export class ElectedLeaderCore implements Core {
         return answer({ ok: true, value: this.#health() });
       case "voters":
         return answer({ ok: false, error: "unsupported", message: "voters can be changed in raft mode only" });
-      default:
+      case "read":
+      case "write":
+      case "cas":
+      case "txn":
         break;
     }
     if (isLocal && request.op === "read") answer({ ok: true, value: stateMachine.valueOf(request.key) });

@@ -119,13 +119,17 @@ export class RaftCore implements Core {
 
   #request(id: number, request: Request, context: StepContext): void {
     const answer = (reply: Reply): void => void context.effects.push({ kind: "reply", id, reply });
-    // Any node answers these.
+    // Any node answers the first two. The others are for the leader.
     switch (request.op) {
       case "dump":
         return answer({ ok: true, value: this.#state.stateMachine.dump() });
       case "health":
         return answer({ ok: true, value: this.health() });
-      default:
+      case "read":
+      case "write":
+      case "cas":
+      case "txn":
+      case "voters":
         break;
     }
     if (this.#leaderState === null) return answer(this.notLeader());
