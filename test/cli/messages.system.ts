@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { PROBE_PREFIX } from "../../src/run/prober.js";
 import { readMessages } from "../../src/run/run-directory.js";
 import { type CommandResult, repeatUntil, freshDir, isInvalid, kvtest, listProcesses, kvtestHere } from "./kvtest.js";
 
@@ -35,7 +36,8 @@ test("messages around a violation are kept with the timestamps of the history, a
   let found = 0;
   for (const { from, sent, text } of messages) {
     const request = (from === "clients" ? JSON.parse(text) : {}) as { op?: string; key?: string; value?: unknown };
-    if (request.op !== "write") continue;
+    // The probes of the baseline can be close to an early violation, and are not in the history.
+    if (request.op !== "write" || request.key!.startsWith(PROBE_PREFIX)) continue;
     const own = events.filter(({ f, key, value }) => f === "write" && key === request.key && value === request.value);
     expect(own).toHaveLength(2);
     expect(sent).toBeGreaterThan((own[0]?.time ?? Number.NaN) - 1e6);
