@@ -15,6 +15,7 @@ const PLAIN_OPS = ["dump", "health", "promote"] as const;
 export function parseRequest(json: Json): Request | NodeRequest | string {
   if (!isObject(json)) return "a request is a JSON object";
   const op = json["op"];
+  if (op === "dump" && json["versions"] === true) return { op, versions: true };
   const plain = PLAIN_OPS.find((one) => one === op);
   if (plain !== undefined) return { op: plain };
   if (op === "voters") return parseVoters(json);
