@@ -47,6 +47,8 @@ export async function runTrial(run: Run, planned: Trial): Promise<TrialOutcome> 
     await awaitWrites(run, warmWrites, clients.ended);
     for (const step of trial.steps)
       if (steps.length === 0 || !endEarly.aborted) steps.push(await runStep(run, step, endEarly));
+    // Without a write nothing is tested, and the time of a short run may be over before a slow database has acknowledged one.
+    if (listFaults([trial]).length === 0 && run.prober !== null) await awaitWrites(run, 1, clients.ended);
     const isComplete = !endEarly.aborted;
     return { steps, hasRecovered: (await awaitRecovery(run, clients.ended)) && isComplete };
   } finally {

@@ -125,6 +125,12 @@ test("a node is not taken for the leader because its write has won a conflict wi
   expect(record.baseline?.services).toHaveLength(6);
 });
 
+test("a run without faults goes on until a write is acknowledged, if its time had room for reads only", async () => {
+  const options = { trials: undefined, nemesis: "none", timeLimit: "0.5", concurrency: 2, rate: 1 };
+  for (let seed = 1; seed <= 10; seed++)
+    expect((await runStore((_op, _node, send) => send(), { ...options, seed })).verdict).toMatch(/^valid/);
+});
+
 test("without a dump, each key is read once at each node after a trial", async () => {
   let reads = 0;
   const { history } = await runStore((op, _node, send) => {
