@@ -128,12 +128,8 @@ async function write(key, value) {
   await askMajority("store", key, [counter + 1, `${name} ${process.pid} ${writes}`, value]);
 }
 
-// It sends its whole state only when it starts.
-if (has("repairs-only-at-restart"))
-  for (const ms of isRestarted ? [500, 1500, 3000] : [])
-    setTimeout(() => Promise.allSettled(peers.map((peer) => call(peer, ["merge", [...state]]))), ms);
-else if (isEventual && !has("never-catches-up"))
-  setInterval(() => Promise.allSettled(peers.map((peer) => call(peer, ["merge", [...state]]))), 300);
+const repairs = has("repairs-only-at-restart") ? isRestarted : isEventual && !has("never-catches-up");
+if (repairs) setInterval(() => Promise.allSettled(peers.map((peer) => call(peer, ["merge", [...state]]))), 300);
 
 let served = 0;
 const server = createServer(async (incoming, response) => {
