@@ -4,7 +4,7 @@ import { defineConfig } from "vitest/config";
 
 export const UNIT_TESTS = [
   "test/{checker,config,workload}/**/*.test.ts",
-  "test/core/outcome.test.ts",
+  "test/checker/history/outcome.test.ts",
   "test/nemesis/schedule/**/*.test.ts",
   "test/nemesis/{timings,run-schedule,network/latency}.test.ts",
   "test/batch/fewer-nodes.test.ts",

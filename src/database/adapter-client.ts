@@ -8,7 +8,7 @@ import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import { sleep } from "../../nemesis/timeout.js";
 import type { Client, Completion, Exchange } from "../core/client.js";
 import { isNestedTooDeeply, NESTING_MAX } from "../core/nesting.js";
-import { type ErrorName, completionTypeOf } from "../core/outcome.js";
+import { type ErrorName, completionTypeOf } from "../../checker/history/outcome.js";
 import { hideSecrets } from "../core/secrets.js";
 import { checkResult, ClientMistake, requireWaiting } from "./client-mistakes.js";
 import {

@@ -2,7 +2,7 @@
 
 import type { Json } from "../../checker/history/event.js";
 import type { Exchange } from "../core/client.js";
-import type { ERRORS } from "../core/outcome.js";
+import type { ERRORS } from "../../checker/history/outcome.js";
 import type { MicroOp } from "../../checker/base/micro-op.js";
 
 /** Passed to every operation. */

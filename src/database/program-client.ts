@@ -31,7 +31,7 @@ import {
   fillTemplate,
   type LogEntry,
 } from "./database-client.js";
-import { ERRORS } from "../core/outcome.js";
+import { ERRORS } from "../../checker/history/outcome.js";
 
 export const CLIENT_OPERATIONS = [
   "read",

@@ -4,7 +4,7 @@ import { effectsOf } from "../../checker/run/vacuity.js";
 import type { Time } from "../../nemesis/time.js";
 import type { Client, Completion } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
-import type { ErrorName } from "../core/outcome.js";
+import type { ErrorName } from "../../checker/history/outcome.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { type DatabaseDefinition, listOperations } from "./definition.js";
 import { PROBE_PREFIX } from "../run/prober.js";

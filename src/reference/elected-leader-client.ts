@@ -10,7 +10,7 @@ import type { TxnMapping } from "../workload/txn.js";
 import type { Request, Session } from "./server/protocol/wire.js";
 import type { Client, Completion } from "../core/client.js";
 import { LeaderRouter, type LeaderRouterOptions } from "./leader-router.js";
-import { completionTypeOf } from "../core/outcome.js";
+import { completionTypeOf } from "../../checker/history/outcome.js";
 
 export interface ElectedLeaderClientOptions extends LeaderRouterOptions {
   readonly timeoutMs: number;

@@ -8,7 +8,7 @@
 import type { Time } from "../../nemesis/index.js";
 import type { ReplicaError, Request } from "./server/protocol/wire.js";
 import type { RequestResult, Channel, Dial } from "./connection.js";
-import type { ErrorName } from "../core/outcome.js";
+import type { ErrorName } from "../../checker/history/outcome.js";
 
 export interface LeaderRouterOptions {
   /** The node that is asked first. */

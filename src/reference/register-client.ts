@@ -5,7 +5,7 @@ import type { Invocation } from "../workload/generator.js";
 import type { Request } from "./server/protocol/wire.js";
 import type { Client, Completion } from "../core/client.js";
 import type { RequestResult, Channel, Dial } from "./connection.js";
-import { completionTypeOf } from "../core/outcome.js";
+import { completionTypeOf } from "../../checker/history/outcome.js";
 
 export interface RegisterClientOptions {
   /** The node that this client uses first. */

@@ -6,7 +6,7 @@ import type { TxnMapping } from "../workload/txn.js";
 import type { Request } from "./server/protocol/wire.js";
 import type { Client, Completion } from "../core/client.js";
 import type { Channel, Dial } from "./connection.js";
-import { type ErrorName, completionTypeOf } from "../core/outcome.js";
+import { type ErrorName, completionTypeOf } from "../../checker/history/outcome.js";
 import { isArray } from "../../checker/base/json.js";
 
 export interface TxnClientOptions {

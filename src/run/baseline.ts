@@ -3,7 +3,7 @@
 import type { Baseline } from "../../checker/run/run-record.js";
 import type { FailedService, Service } from "../../checker/run/services.js";
 import { homeOfThread } from "../core/datacenters.js";
-import { isErrorOf, isRefusal } from "../core/outcome.js";
+import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
 import { findLeader } from "./find-leader.js";
 import { PROBE_PREFIX, type ProbeClient, type Prober } from "./prober.js";
 import { type ConnectedRun, LOAD_SHARE } from "./run-context.js";

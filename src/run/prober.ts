@@ -3,7 +3,7 @@
 import type { OpEvent } from "../../checker/history/event.js";
 import type { Client, Completion } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
-import { isErrorOf } from "../core/outcome.js";
+import { isErrorOf } from "../../checker/history/outcome.js";
 import type { Op } from "../workload/generate-ops.js";
 import type { TxnMapping } from "../workload/txn.js";
 import type { Probe } from "../workload/workload.js";

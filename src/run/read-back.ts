@@ -3,7 +3,7 @@
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { FailedService } from "../../checker/run/services.js";
 import { createDraw, shuffle } from "../../nemesis/schedule/draw.js";
-import { isRefusal } from "../core/outcome.js";
+import { isRefusal } from "../../checker/history/outcome.js";
 import type { Generator } from "../workload/generator.js";
 import type { Workload } from "../workload/workload.js";
 import { compareReplicas } from "./compare-replicas.js";

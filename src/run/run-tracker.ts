@@ -5,7 +5,7 @@ import { isDump } from "../../checker/history/operation.js";
 import { type Baseline, parseExit } from "../../checker/run/run-record.js";
 import type { Service } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
-import { isErrorOf, isRefusal } from "../core/outcome.js";
+import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
 import type { Workload } from "../workload/workload.js";
 import { Ledger } from "./ledger.js";
 

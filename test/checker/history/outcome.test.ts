@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ERRORS, type ErrorName, completionTypeOf } from "../../src/core/outcome.js";
+import { ERRORS, type ErrorName, completionTypeOf } from "../../../checker/history/outcome.js";
 
 const names = Object.keys(ERRORS) as ErrorName[];
 
