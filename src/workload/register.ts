@@ -17,6 +17,7 @@ import { generateObservingOps, generateOps, type Op, type Random } from "./gener
 import type { Generator } from "./generator.js";
 import { addLifecycles } from "./lifecycles.js";
 import { keySlots } from "./slots.js";
+import { addSpareKeys } from "./spare-keys.js";
 import { DONE_STEP, wrapStep } from "./step.js";
 import { defineWorkload, type WorkloadParts } from "./workload.js";
 
@@ -102,7 +103,10 @@ function createRegisters(options: RegisterOptions): WorkloadParts {
       const ops = registerOps({ options, seed, concurrency, timeLimitMs });
       const canDelete = (deleteRate ?? 0) > 0;
       // With `opsPerKey`, the user has said how long a key lives.
-      return opsPerKey === undefined && (canDelete || isThorough) ? addLifecycles(ops, canDelete) : ops;
+      if (opsPerKey !== undefined) return ops;
+      if (!isThorough) return canDelete ? addLifecycles(ops, canDelete) : ops;
+      const hasCas = options.cas !== false && options.mix?.cas !== 0;
+      return addLifecycles(addSpareKeys(ops, { concurrency, hasCas }), canDelete);
     },
     readBack: (used, { concurrency, homes }) => finalReads(used, concurrency, homes),
     fill: ({ seed }) => generateOps(seed, (n) => ({ f: "write", key: `w${n}`, value: n })),

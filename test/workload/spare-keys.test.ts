@@ -1,0 +1,84 @@
+/** A wrong reply to a client in trouble stays visible until the read-back, however long the workload goes on. */
+
+import { expect, test } from "vitest";
+import type { OpEvent } from "../../checker/history/event.js";
+import { workloads } from "../../src/workload/presets.js";
+import { isLinearizable } from "./linearizable.js";
+import { type SimulatedStore, simulateHistory, type StoreReply } from "./simulate-generator.js";
+import { atomicRegisters } from "./simulated-stores.js";
+
+const concurrency = 10;
+/** The numbers of the operations during which the node of the first client has trouble. */
+const [FROM, UNTIL] = [500, 1500];
+
+/** What that node does with its nth write. `later` takes writes that it carries out when the trouble is over. */
+type Trouble = (op: OpEvent, node: { nth: number; apply: () => StoreReply; later: OpEvent[] }) => StoreReply;
+
+const timeOut = ({ value }: OpEvent): StoreReply => ({ type: "info", value, error: "timeout" });
+const beDown = ({ value }: OpEvent): StoreReply => ({ type: "fail", value, error: "unreachable" });
+
+/** The history of each spare key, with a read at its end. */
+function run(trouble: Trouble, seed: number, cas = true): readonly (readonly OpEvent[])[] {
+  const registers = atomicRegisters({ seed });
+  const later: OpEvent[] = [];
+  let nth = 0;
+  const store: SimulatedStore = {
+    timing: (n) => registers.timing(n),
+    apply(op, n) {
+      if (n >= UNTIL) for (const late of later.splice(0)) registers.apply(late, n);
+      const apply = () => registers.apply(op, n);
+      if (n < FROM || n >= UNTIL || op.process % concurrency !== 0) return apply();
+      return op.f === "read" ? beDown(op) : trouble(op, { nth: nth++, apply, later });
+    },
+  };
+  const generator = workloads.uniqueRegister({ cas }).generator!({ seed, concurrency, isThorough: true });
+  const events = simulateHistory(generator, store, { concurrency, opsMax: 2 * UNTIL });
+  const keys = new Set(events.map(({ key }) => key).filter((key) => key?.startsWith("s")));
+  return [...keys].map((key) => {
+    const read: OpEvent = { index: events.length, time: 0, process: -1, type: "invoke", f: "read", key, value: null };
+    const answer = { ...read, ...registers.apply(read, 0), index: read.index + 1 };
+    return [...events.filter((event) => event.key === key), read, answer];
+  });
+}
+
+const CASES: readonly (readonly [string, (isBroken: boolean) => Trouble])[] = [
+  [
+    "acknowledges its first write after a restart and drops it",
+    (isBroken) =>
+      (op, { nth, apply }) =>
+        nth < 30 ? beDown(op) : nth === 30 && isBroken ? { type: "ok", value: op.value } : apply(),
+  ],
+  [
+    "refuses a compare-and-set that it carries out later",
+    (isBroken) =>
+      (op, { later }) => {
+        later.push(op);
+        return isBroken && op.f === "cas" ? { type: "fail", value: op.value, error: "mismatch" } : timeOut(op);
+      },
+  ],
+  [
+    "repeats a write that has timed out",
+    (isBroken) =>
+      (op, { apply, later }) => {
+        apply();
+        if (isBroken) later.push(op);
+        return timeOut(op);
+      },
+  ],
+];
+
+test.each(CASES)("a spare key shows a node that %s, and none accuses its correct twin", (_, create) => {
+  for (let seed = 1; seed <= 10; seed++) {
+    expect(run(create(true), seed).every(isLinearizable), `seed ${seed}`).toBe(false);
+    expect(run(create(false), seed).every(isLinearizable), `seed ${seed}`).toBe(true);
+  }
+});
+
+test("a long fault uses up one stock of spare keys and no more", () => {
+  expect(run(timeOut, 1)).toHaveLength(2 * concurrency);
+});
+
+test("a database without compare-and-set gets none", () => {
+  const sent = run(timeOut, 1, false).flatMap((events) => events.map(({ f }) => f));
+  expect(new Set(sent)).toEqual(new Set(["read", "write"]));
+});
