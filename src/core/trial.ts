@@ -37,7 +37,7 @@ export interface Step {
    * Absent: it lasts for its time.
    */
   readonly until?: number | "service" | "failover";
-  /** How long clients wait for a reply during this step. Absent: as in the test. */
+  /** How long clients wait for a reply, from just before the first fault until the end of the step. Absent: as in the test. */
   readonly timeoutMs?: number;
   /** From this time until the end of the step, the clients send nothing. Absent: they go on. */
   readonly quietFromMs?: number;

@@ -26,9 +26,12 @@ export async function runStep(run: Run, step: Step, endEarly: AbortSignal): Prom
   // Once the node is back, a write that succeeds shows no failover.
   const countsUntilMs =
     typeof until === "string" ? startMs + Math.max(...faults.map((one) => one.atMs + one.forMs)) : Infinity;
+  const impatientFromMs = startMs + (faults[0]?.atMs ?? 0) - (timeoutMs ?? 0);
   if (timeoutMs !== undefined || waitingClients.length > 0)
-    threads.chooseTimeout = (thread) =>
-      waitingClients.includes(thread) ? Math.max(0, startMs + forMs - time.nowMs()) + test.timeoutMs : timeoutMs;
+    threads.chooseTimeout = (thread) => {
+      if (waitingClients.includes(thread)) return Math.max(0, startMs + forMs - time.nowMs()) + test.timeoutMs;
+      return time.nowMs() >= impatientFromMs ? timeoutMs : undefined;
+    };
   pacer.wantsWrites = typeof until === "number";
   const endNs = history.now() + forMs * 1e6;
   const rest = (): void => {
