@@ -74,8 +74,12 @@ test("without a leader, the whole plan hits every node, and says which faults th
 
 test("a store that keeps its data in memory never loses more than a minority", async () => {
   const planned = await planStore({ campaign: { withoutFaults: ["kill-all"] } });
-  for (const trial of unfold(planned).trials)
-    expect(listFaults([trial]).flatMap(({ fault }) => (fault.f === "kill" ? fault.who : [])).length).toBeLessThan(2);
+  for (const trial of unfold(planned).trials) {
+    const killed = listFaults([trial]).flatMap(({ fault }) => (fault.f === "kill" ? fault.who : []));
+    expect(new Set(killed).size).toBeLessThan(2);
+    // Such a voter cannot remember its vote.
+    expect(trial.name).not.toContain("a voter restarts");
+  }
   expect(listUntested(planned)).toContain("all nodes killed: the definition lists it under campaign.withoutFaults");
 });
 
@@ -173,7 +177,8 @@ test("a cluster that shares the plan measures its own failover, and restarts all
 
 test("a node misses as many writes as its database needs for a snapshot, and the trial has time for them", async () => {
   const planned = await planStore({ campaign: { writesUntilSnapshot: 20_000 } });
-  const waiting = unfold(planned).trials.flatMap(({ steps }) => steps.filter(({ until }) => typeof until === "number"));
+  const catchingUp = unfold(planned).trials.filter(({ name }) => /many writes|catches up/.test(name));
+  const waiting = catchingUp.flatMap(({ steps }) => steps.filter(({ until }) => typeof until === "number"));
   expect(new Set(waiting.map(({ until }) => until))).toEqual(new Set([20_000]));
   expect(Math.min(...waiting.map(({ forMs }) => forMs))).toBeGreaterThan(100_000);
 });

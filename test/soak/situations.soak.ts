@@ -43,6 +43,7 @@ test.each([
   ["empty-log-has-no-term", "lost after a quiet time"],
   ["read-joins-old-round", "all links slow"],
   ["read-before-noop", "lost with slow links"],
+  ["retry-at-new-leader", "late replies from leader"],
 ])("%s is found by the trial %s", async (bug, trial) => {
   const codes: (number | undefined)[] = [];
   while (codes.length < SEEDS && !codes.includes(1))
@@ -51,14 +52,19 @@ test.each([
   expect(codes).toContain(1);
 });
 
-// The plan has not found the other five defects of this store so far.
-test.each(["commits-stale-tail", "skips-timed-out-write", "snapshot-in-memory"])(
-  "%s is found by the whole plan",
-  async (bug) => {
-    const codes: (number | undefined)[] = [];
-    while (codes.length < SEEDS && !codes.includes(1))
-      codes.push((await runGate({ store: "pre-vote", bug, seed: codes.length + 1 })).exitCode);
-    console.log(`${bug}: exit codes ${codes.join(", ")}`);
-    expect(codes).toContain(1);
-  },
-);
+// The defect forgets-vote is missing, because its trial wins the race in only about one run of fifteen.
+test.each([
+  "commits-stale-tail",
+  "skips-timed-out-write",
+  "snapshot-in-memory",
+  "ids-repeat",
+  "transfer-resumes",
+  "stale-entry-cache",
+  "unknown-is-refused",
+])("%s is found by the whole plan", async (bug) => {
+  const codes: (number | undefined)[] = [];
+  while (codes.length < SEEDS && !codes.includes(1))
+    codes.push((await runGate({ store: "pre-vote", bug, seed: codes.length + 1 })).exitCode);
+  console.log(`${bug}: exit codes ${codes.join(", ")}`);
+  expect(codes).toContain(1);
+});

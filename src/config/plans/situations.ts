@@ -55,6 +55,8 @@ const LONG_MS = 10_000;
 const RESTART_MS = 500;
 /** Enough for most stores to take a snapshot and to drop the log before it. */
 export const MANY_WRITES = 2500;
+/** Enough to show that a new leader has taken over. */
+const FEW_WRITES = 5;
 /** The time that a trial allows for each of the writes that a database needs until a snapshot. */
 const SLOW_WRITE_MS = 8;
 
@@ -227,6 +229,26 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
         (name) => `${name} and then each other node cut off`,
         (...inTurn) => inTurn.map((node) => ({ fault: cutOff(cast, node), forMs: (2 / 3) * forMs })),
       ),
+      // Each term ends after its first writes. The first leader has piled up more than that, and leads again before all have caught up.
+      ...aroundElection(
+        cast,
+        (name) => `short terms after ${name} is cut off`,
+        (...inTurn) =>
+          inTurn
+            .map((node): Hold => ({ fault: cutOff(cast, node), forMs: 1.5 * forMs, until: FEW_WRITES }))
+            .map((hold, i) => (i === 0 ? withImpatientClients(cast, hold) : hold)),
+      ),
+      // Two candidates do not hear each other, and the requests of one reach the voter when the other has won.
+      ...aroundElection(
+        cast,
+        (name) => `late votes in an election against ${name}`,
+        (leader, voter, rival) => [
+          { fault: cut(isolate(leader, [leader, rival])), forMs: 2.5 * forMs },
+          { fault: cutOff(cast, voter), forMs: 1.25 * forMs, overlapsAfterMs: 0 },
+          { ...slowLinks(cast, [leader], 0.15), forMs: 2.5 * forMs, overlapsAfterMs: 0 },
+          { ...slowLinks(cast, [rival], 0.06), forMs: 2.5 * forMs, overlapsAfterMs: 0 },
+        ],
+      ),
     ];
   },
   kill(cast, byName) {
@@ -249,6 +271,18 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
       (name) => `${name} misses many writes`,
       (node) => kill([node], 0),
     );
+    // Slow links stretch the transfer of the snapshot. The node gets further each time.
+    const interrupted = missManyWrites(
+      cast,
+      (name) => `${name} restarts while it catches up`,
+      (node) => kill([node], 0),
+    ).map((one) => {
+      const restarts = [forMs / 8, forMs / 4, forMs / 2].flatMap((upMs) => [
+        { ...slowLinks(cast, [one.subject!], 0.08), forMs: upMs + forMs / 30 },
+        { ...kill([one.subject!], forMs / 30), overlapsAfterMs: upMs },
+      ]);
+      return { ...one, steps: [...one.steps, ...restarts] };
+    });
     // Slow links stretch the moment in which a new leader does not yet know what was committed, so that requests arrive in it.
     const slowElection = aroundElection(
       cast,
@@ -275,6 +309,7 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
       ...(nodes.length < 2 ? [] : [duringRecovery, ...behind]),
       ...(nodes.length < 3 ? [] : [impatient]),
       ...slowElection,
+      ...interrupted,
       ...voterRestarts.map((one) => ({ ...one, obstacle })),
       // What other trials have left only in memory, such as a snapshot or a shortened log, shows after a restart.
       { ...all, onEveryCluster: "last" },
@@ -309,7 +344,7 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
     ),
   ],
   delay(cast) {
-    const { nodes, subjects, busy } = cast;
+    const { nodes, subjects, busy, holdMs } = cast;
     const toOne = forEach(
       subjects.slice(-1),
       (name) => `slow links to ${name}`,
@@ -327,6 +362,17 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
     return [
       single("slow links", slowLinks(cast, nodes, 0.03)),
       ...[...toOne, ...uneven].map((one) => ({ ...one, ...busy })),
+      // A node passes on many writes, which are committed but time out. Behind a partition it could open no connection for them.
+      ...aroundElection(
+        cast,
+        (name) => `late replies from ${name} to one other`,
+        (leader, follower) => [
+          withImpatientClients(cast, {
+            fault: { f: "delay", links: listLinks([leader], [follower]), latencyMs: 2 * holdMs },
+            forMs: holdMs,
+          }),
+        ],
+      ),
     ];
   },
 };

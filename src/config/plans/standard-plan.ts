@@ -75,7 +75,7 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
 function describeMissingWrites({ name, load, warmUpWrites, steps }: Trial, result: TrialResult): readonly Remark[] {
   const wanted = load === "fill" ? warmUpWrites : steps[0]!.until;
   const missing = (load === "fill" ? result : result.steps[0])?.missingWrites ?? 0;
-  if (typeof wanted !== "number" || missing === 0) return [];
+  if (load === undefined || typeof wanted !== "number" || missing === 0) return [];
   const counts = `${formatNumber(wanted - missing)} of ${formatNumber(wanted)}`;
   return [{ what: name, why: `it ran with only ${counts} writes, because no more were acknowledged in time` }];
 }
