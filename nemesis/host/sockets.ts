@@ -32,14 +32,16 @@ export async function listSockets(
   return inodes.map((own) => table.filter(({ inode }) => own.includes(inode)));
 }
 
-/**
- * All sockets in the network namespace of a process, with their inode numbers; 0: the connection was closed, and the kernel
- * remembers it for a minute. Empty without /proc.
- */
+export interface TableEntry extends SocketInfo {
+  /** 0: the connection was closed, and the kernel remembers it for a minute. */
+  readonly inode: number;
+}
+
+/** All sockets in the network namespace of a process. Empty without /proc. */
 export function readSocketTable(
   pid: number | "self" = "self",
   protocols: readonly SocketInfo["protocol"][] = ["TCP", "UDP"],
-): readonly (SocketInfo & { readonly inode: number })[] {
+): readonly TableEntry[] {
   return protocols.flatMap((protocol) =>
     ["", "6"].flatMap((version) =>
       readTable(`/proc/${pid}/net/${protocol.toLowerCase()}${version}`).map((line) => parseSocket(protocol, line)),
@@ -52,15 +54,21 @@ export function readSocketTable(
  * buckets of the whole machine, about 8 ms. So this skips the empty ones, and does not block the clients.
  */
 export async function listListeners(pid: number): Promise<readonly Address[]> {
-  const read = (name: string): Promise<string> => readFile(`/proc/${pid}/net/${name}`, "utf8").catch(() => "");
-  const tables = ["", "6"].map(async (version) =>
-    /^TCP6?: inuse 0\b/m.test(await read(`sockstat${version}`)) ? [] : splitTable(await read(`tcp${version}`)),
+  const tables = (["", "6"] as const).map(async (version) =>
+    /^TCP6?: inuse 0\b/m.test(await readNetFile(pid, `sockstat${version}`)) ? [] : readTcpTable(pid, version),
   );
-  const sockets = (await Promise.all(tables)).flat().map((line) => parseSocket("TCP", line));
+  const sockets = (await Promise.all(tables)).flat();
   return sockets.flatMap(({ local, remote }) => (remote === null ? [local] : []));
 }
 
-function parseSocket(protocol: SocketInfo["protocol"], line: string): SocketInfo & { readonly inode: number } {
+/** The TCP sockets of one version of IP in the network namespace of a process. Empty if the process has ended. */
+export const readTcpTable = async (pid: number, version: "" | "6"): Promise<readonly TableEntry[]> =>
+  splitTable(await readNetFile(pid, `tcp${version}`)).map((line) => parseSocket("TCP", line));
+
+const readNetFile = (pid: number, name: string): Promise<string> =>
+  readFile(`/proc/${pid}/net/${name}`, "utf8").catch(() => "");
+
+function parseSocket(protocol: SocketInfo["protocol"], line: string): TableEntry {
   const [, local = "", remote = "", , , , , , , inode = ""] = line.trim().split(/\s+/);
   const other = parseHexAddress(remote);
   return { protocol, local: parseHexAddress(local), remote: other.port === 0 ? null : other, inode: Number(inode) };

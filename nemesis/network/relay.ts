@@ -6,10 +6,11 @@
  */
 
 import { randomUUID } from "node:crypto";
+import type { Socket } from "node:net";
 import { CLIENTS, type NodeName } from "../system.js";
 import type { LinkCounters, Network } from "../system.js";
-import { readSocketTable } from "../host/sockets.js";
 import { Connection } from "./connection.js";
+import { Destinations } from "./destinations.js";
 import { PortListener } from "./listener.js";
 import { type Address, LinkEndpoint } from "./endpoint.js";
 import { LinkEffects } from "./effects.js";
@@ -86,6 +87,8 @@ export class Relay extends LinkEffects implements Links {
   readonly #listeners = new Map<string, PortListener>();
   readonly #upstreams = new Map<NodeName, Address>();
   readonly #connections = new Set<Connection>();
+  readonly #destinations: ReadonlyMap<NodeName, Destinations>;
+  #isClosed = false;
 
   constructor(options: LinksOptions) {
     super(options.framing ?? null);
@@ -101,6 +104,7 @@ export class Relay extends LinkEffects implements Links {
       intercepted: [],
       ...options,
     };
+    this.#destinations = new Map(this.#options.intercepted.map(({ name, pid }) => [name, new Destinations(pid)]));
     for (const [from, to] of listPairs(options.nodes, options.clients)) {
       this.#links.set(linkKey(from, to), new Link(from, to));
     }
@@ -148,6 +152,7 @@ export class Relay extends LinkEffects implements Links {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     const closed = [...this.#listeners.values()].map((listener) => listener.close());
     for (const connection of this.#connections) connection.destroy();
     this.#connections.clear();
@@ -160,11 +165,19 @@ export class Relay extends LinkEffects implements Links {
     const host = (source && target?.alias) ?? this.#options.host;
     const path = unixSockets ? { path: `\0kvtest-link-${randomUUID()}` } : {};
     const listener = new PortListener({ host, ...path }, (accepted) => {
-      const destination = source && target && findDestination(source, target, accepted.remotePort);
-      this.#connect(LinkEndpoint.fromAccepted(accepted), from, to, destination);
+      if (source && target) void this.#connectRedirected(accepted, source, target);
+      else this.#connect(LinkEndpoint.fromAccepted(accepted), from, to);
     });
     this.#listeners.set(linkKey(from, to), listener);
     await listener.open();
+  }
+
+  /** The socket stays paused until its destination is known. */
+  async #connectRedirected(accepted: Socket, source: InterceptedNode, { name, host }: InterceptedNode): Promise<void> {
+    const port = await this.#destinations.get(source.name)!.findPort(host, accepted.remotePort ?? 0);
+    const destination = port === null ? null : { host, port, localAddress: source.alias };
+    if (this.#isClosed) accepted.destroy();
+    else this.#connect(LinkEndpoint.fromAccepted(accepted), source.name, name, destination);
   }
 
   /** `destination`: default: the upstream address of `to`. */
@@ -190,15 +203,6 @@ export class Relay extends LinkEffects implements Links {
     if (link === undefined) throw new Error(`no link from "${from}" to "${to}"`);
     return link;
   }
-}
-
-/** Where a redirected connection was meant to go, as the socket of its dialler shows; null if that is gone. */
-function findDestination(source: InterceptedNode, { host }: InterceptedNode, port = 0): Address | null {
-  const [socket] = readSocketTable(source.pid, ["TCP"])
-    .filter(({ local, remote }) => local.port === port && (remote?.host === host || remote?.host === "127.0.0.1"))
-    // A closed connection may have had the same port.
-    .toSorted((a, b) => b.inode - a.inode);
-  return socket === undefined ? null : { host, port: socket.remote!.port, localAddress: source.alias };
 }
 
 /** All directed pairs of nodes, and of clients and nodes. */
