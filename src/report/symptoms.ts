@@ -227,9 +227,11 @@ function listLosses(misses: readonly Miss[], { history, verdict, details, faults
     return { ...locate([write]), to: history.events, gap, key: write.key, lost: write, show };
   });
   if (atEnd.length > 0) return atEnd;
+  // A run that was cut short has not given a node that lags the time to catch up.
+  const isComplete = readRunRecord(history)?.hasFinalReads ?? true;
   // Without the final state, several reads must agree. After a crash, a newer write may hide the loss.
   const isLost = ({ fate, reads, read, write }: Miss, others: readonly Miss[]): boolean =>
-    (fate === "missing" && verdict.lostWrites === null && reads + others.length > 2) ||
+    (fate === "missing" && isComplete && verdict.lostWrites === null && reads + others.length > 2) ||
     (others.every((other) => other.fate !== "kept") &&
       [write.node, ...findLeaders(history, read.invoked, read.invoked)].includes(read.node) &&
       faults.some(

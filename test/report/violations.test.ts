@@ -181,6 +181,21 @@ test("a write that a crash took with it is lost, although a later one replaces i
   ]);
 });
 
+test("a write that a node still lacks when the run is cut short is not called lost", () => {
+  const history = historyOf([
+    [1, "n1", "write", 1, 0, 2],
+    [2, "n3", "read", null, 4, 6],
+    [2, "n3", "read", null, 8, 9],
+  ]);
+  const name = (...events: readonly string[]) => {
+    const common = { process: "nemesis", type: "info", phase: "run" } as const;
+    const run = events.map((f, i) => ({ ...common, f, index: 6 * i, time: 10 * i * MS, value: null }));
+    return describe(inputOf({ ...history, run })).map(([pattern]) => pattern);
+  };
+  expect(name("start")).toEqual(["stale read"]);
+  expect(name("start", "final-reads")).toEqual(["lost write"]);
+});
+
 test("the path of a value is not drawn if its earlier write went to another node", () => {
   const history = historyOf([[1, "n2", "write", 4, 0, 2], ...STALE.slice(1)], CUT);
   const [first] = describeViolations(inputOf(history, [REQUEST, held("n3")]));
