@@ -87,6 +87,8 @@ Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
     });
 }
 
+const INTERRUPTED = "kvtest was interrupted before this test ended";
+
 /** `ended` gets each result at once. */
 async function gate(given: string | undefined, flags: Flags, ended: TestResult[]): Promise<number> {
   const startedAt = new Date();
@@ -117,13 +119,21 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
   });
   const style = readTerminalStyle();
   const status = new ProgressLine(process.stderr, quiet, flags.verbose);
+  const command = (test: SuiteTest, testSeed = test.planned.test.seed): string =>
+    `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed} --retries 0`;
+  const runs = tests.flatMap((test) => Array.from({ length: repeat }, (_, time) => withSeedOf(test, time)));
+  const listUnfinished = (): readonly SuiteTest[] => runs.slice(ended.length).map(({ test }) => test);
+  const listAsInterrupted = (): readonly TestResult[] => [
+    ...ended,
+    ...listUnfinished().map((test) => describeFailure(INTERRUPTED, test.name, command(test))),
+  ];
   try {
     await requireResourcesOfAll(
       tests.map(({ test }) => test.planned),
       (text) => status.note(text),
     );
     const results = await runSuite({
-      tests: tests.flatMap((test) => Array.from({ length: repeat }, (_, time) => withSeedOf(test, time))),
+      tests: runs,
       failFast: flags.failFast === true,
       file,
       out: flags.out,
@@ -133,6 +143,8 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
       runObserver: status.observe(shutdown),
       observer: {
         begin: (test, index, attempt) => {
+          // If kvtest is killed, the file must not still show an earlier pass.
+          writeJunit(listAsInterrupted(), file, flags);
           status.summarize(null);
           if (!quiet)
             process.stderr.write(
@@ -144,24 +156,14 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
           if (flags.json !== true) process.stdout.write(`${formatTestResult(result, style, flags.verbose)}\n`);
         },
       },
-      command: (test, testSeed) => `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed} --retries 0`,
+      command,
     });
     status.close();
     const skipped = selectShard(all, shard).filter(({ index }) => !results.some((one) => one.index === index)).length;
     const interrupted = shutdown.signal.aborted;
-    const unfinished = tests
-      .filter(({ index }) => !results.some((one) => one.index === index))
-      .map(({ test }) => test.name);
+    const unfinished = listUnfinished().map(({ name }) => name);
     // A CI server shows skipped tests as green, which is right only if another test has failed.
-    if (interrupted)
-      writeFiles(
-        [
-          ...results,
-          ...unfinished.map((name) => describeFailure("kvtest was interrupted before this test ended", name)),
-        ],
-        file,
-        flags,
-      );
+    if (interrupted) writeFiles(listAsInterrupted(), file, flags);
     else writeFiles(results, file, flags, unfinished);
     const page = writeSuitePage(flags.out, { file, startedAt, seed, tests, results, interrupted }, { warning: warn });
     report(results, { flags, suite, interrupted, seed, skipped, page });
@@ -278,14 +280,16 @@ interface Reporting {
   readonly page: string | null;
 }
 
-function writeFiles(results: readonly TestResult[], file: string, flags: Flags, skipped: readonly string[] = []): void {
-  const name = basename(file);
-  if (flags.junit !== undefined) {
-    mkdirSync(dirname(resolve(flags.junit)), { recursive: true });
-    writeOutput(flags.junit, formatJunit(name, results, skipped));
-  }
+function writeJunit(results: readonly TestResult[], file: string, { junit }: Flags, skipped?: readonly string[]): void {
+  if (junit === undefined) return;
+  mkdirSync(dirname(resolve(junit)), { recursive: true });
+  writeOutput(junit, formatJunit(basename(file), results, skipped));
+}
+
+function writeFiles(results: readonly TestResult[], file: string, flags: Flags, skipped?: readonly string[]): void {
+  writeJunit(results, file, flags, skipped);
   const github = process.env["GITHUB_STEP_SUMMARY"];
-  if (github !== undefined && github !== "") appendFileSync(github, formatSummary(name, results));
+  if (github !== undefined && github !== "") appendFileSync(github, formatSummary(basename(file), results));
 }
 
 function report(results: readonly TestResult[], { flags, suite, interrupted, seed, skipped, page }: Reporting): void {

@@ -108,6 +108,8 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
     const log = join(dir, "runs/latest/history.jsonl");
     await until("the run has begun", () => existsSync(log) && readFileSync(log, "utf8").length > 0, Boolean);
     expect(listProcesses(dir).length).toBeGreaterThanOrEqual(3);
+    // This is what SIGKILL would leave.
+    expect(readFileSync(join(dir, "junit.xml"), "utf8")).toMatch(/errors="1"[^]*reproduce: .* --only long --seed \d+/);
     running.kill("SIGINT");
     const { exitCode, stdout } = await running;
     expect(exitCode).toBe(2);

@@ -41,6 +41,14 @@ test("a defect fails the test, and is described once although both clusters find
   expect(attempt.details.filter((line) => line.includes("Reads returned old values"))).toHaveLength(1);
 });
 
+test("a test that ends at its first violation says how many of its trials have run", async () => {
+  const stale = "read-from: any, write-quorum: 0, replication-delay: 300..400";
+  const dir = project(`tests: [{ name: stale, expect: linearizable, run: { nodes: 3, trials: all, ${stale} } }]`);
+  const { exitCode, attempt } = await runSuite(dir, "--jobs", "1", "--fail-fast");
+  expect(exitCode).toBe(1);
+  expect(attempt.details.at(-1)).toMatch(/^The test ended after \d of \d\d trials\.$/);
+});
+
 test("a store that cannot run twice runs once", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");

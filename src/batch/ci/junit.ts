@@ -38,7 +38,8 @@ function formatTestCase(suite: string, { name, attempts, outcome, because, flaky
         ? [`      <failure type="failed" message="${escapeAttribute(because)}">${text}</failure>`]
         : [`      <error type="unknown" message="${escapeAttribute(because)}">${text}</error>`];
   const out = [
-    `expected: ${expect.join("; ")}`,
+    ...(expect.length === 0 ? [] : [`expected: ${expect.join("; ")}`]),
+    ...(attempts.at(-1)?.outline?.untested ?? []).map(({ what, why }) => `not tested: ${what.join(", ")} (${why})`),
     ...attempts.map(
       ({ dir, otherDirs, seed, because, command }) =>
         `${dir === null ? "" : `${[dir, ...otherDirs].join(", ")} (seed ${seed}): `}${because}\nreproduce: ${command}`,

@@ -1,7 +1,7 @@
 /** Runs the tests of a suite one after another and decides their outcomes. */
 
 import { basename, resolve } from "node:path";
-import { errorMessage } from "../../../checker/base/text.js";
+import { errorMessage, formatCount } from "../../../checker/base/text.js";
 import type { RunVerdict } from "../../../checker/judge.js";
 import { type Validity, worstValidity } from "../../../checker/verdict.js";
 import { requirePlan, withOptions } from "../../config/plan.js";
@@ -79,14 +79,14 @@ interface RunSuiteOptions extends Pick<Sharing, "jobs" | "onProgress"> {
 }
 
 /** Stands for a test that could not run to its end, or for all tests after a mistake, so that a CI server shows it. */
-export function describeFailure(because: string, name = "kvtest ci"): TestResult {
+export function describeFailure(because: string, name = "kvtest ci", command = "npx kvtest ci"): TestResult {
   const failure = { outcome: "unknown", because: hideSecrets(because) } as const;
   const attempt = {
     ...failure,
     dir: null,
     otherDirs: [],
     seed: 0,
-    command: "npx kvtest ci",
+    command: hideInCommand(command),
     verdict: "unknown",
     details: [],
     tookMs: 0,
@@ -153,14 +153,20 @@ async function runAttempt(
   const command = hideInCommand(options.command(test, seed));
   try {
     const planned = requirePlan(withOptions(test.planned.loaded, { seed }));
-    const { file, out, signal, failFast, runObserver: observer, jobs, onProgress } = options;
+    const { file, out, signal, failFast, runObserver: observer, jobs } = options;
+    let unfinished: readonly string[] = [];
+    const onProgress: Sharing["onProgress"] = (progress, clusters) => {
+      const { done, all } = progress;
+      unfinished = done < all ? [`The test ended after ${done} of ${formatCount(all, "trial")}.`] : [];
+      options.onProgress(progress, clusters);
+    };
     const common = { out, command, suite: { file, test: test.name }, signal, failFast, observer };
     const runs = canShareTrials(planned)
       ? await shareTrials(runner, planned, { ...common, jobs, isWanted, onProgress })
       : [await runner.run(planned, common)];
     const joined = joinRuns(test, runs);
     updateLatestLink(out, basename(joined.dir));
-    return { ...joined, seed, command, tookMs: took() };
+    return { ...joined, details: [...joined.details, ...unfinished], seed, command, tookMs: took() };
   } catch (error) {
     // Such as a definition that does not fit its store.
     if (error instanceof UsageError) throw error;
