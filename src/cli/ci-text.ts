@@ -24,7 +24,8 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   const head = `${mark} ${escapeInvisible(headline)}`;
   // A suite may accept an unknown verdict, but it is still no pass of the database.
   if (outcome === "pass" && !flaky && outline?.reason === "" && !isVerbose) return head;
-  const fill = (text: string): readonly string[] => wrap(escapeInvisible(text), Math.max(40, style.columns - 10));
+  const fill = (text: string): readonly string[] =>
+    text.split("\n").flatMap((line) => wrap(escapeInvisible(line), Math.max(40, style.columns - 10)));
   const missed = attempts.findLast((attempt) => attempt.outcome !== "pass");
   const [advice, ...more] = describeNextStep(outline === undefined ? "the-run-failed" : outline.nextStep);
   const lines = [
