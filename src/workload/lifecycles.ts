@@ -5,7 +5,7 @@
  * Random operations rarely do that. A key that is in use gets another write soon, which covers the one that was missed.
  */
 
-import type { Json } from "../../checker/history/event.js";
+import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { Generator, Invocation } from "./generator.js";
 import { wrapStep } from "./step.js";
 
@@ -26,6 +26,8 @@ interface Lifecycles {
   readonly sent: number;
   /** Whether one of them is open. One at a time leaves the other clients to the workload. */
   readonly isBusy: boolean;
+  /** Whether the last one has failed. The next then waits until a write of the workload succeeds, so it cannot crowd those out. */
+  readonly hasFailed: boolean;
 }
 
 /** Replaces a few reads and writes of `child`, whose keys must not begin with "c". A write of null deletes a key. */
@@ -39,6 +41,7 @@ export const addLifecycles = (child: Generator, canDelete: boolean): Generator =
     isRead: false,
     sent: 0,
     isBusy: false,
+    hasFailed: false,
   });
 
 function continueFrom(child: Generator, before: Lifecycles): Generator {
@@ -55,13 +58,15 @@ function continueFrom(child: Generator, before: Lifecycles): Generator {
       const { key } = event;
       if (key?.startsWith("c") !== true) {
         const after = child.update(event);
+        if (before.hasFailed && event.type === "ok" && event.f !== "read")
+          return continueFrom(after, { ...before, hasFailed: false });
         return after === child ? self : continueFrom(after, before);
       }
       if (event.type === "invoke") return continueFrom(child, { ...before, sent: before.sent + 1, isBusy: true });
       // Some stores answer the read of an absent key with an error.
       const isDone = event.type === "ok" || event.f === "read";
-      const after = isDone ? advance(before, key, event.value) : before;
-      return continueFrom(child, { ...after, isBusy: false });
+      const after = isDone ? advance(before, key, event.value) : dropDoubtful(before, event);
+      return continueFrom(child, { ...after, isBusy: false, hasFailed: !isDone });
     },
   };
   return self;
@@ -69,8 +74,8 @@ function continueFrom(child: Generator, before: Lifecycles): Generator {
 
 /** Null: there is nothing to do now. The stock lasts for two rounds, since a fault may begin soon after another event. */
 function chooseOperation(state: Lifecycles): Pick<Invocation, "f" | "key" | "value"> | null {
-  const { changes, due, epoch, stock, created, isRead, sent, isBusy } = state;
-  if (isBusy || epoch === undefined) return null;
+  const { changes, due, epoch, stock, created, isRead, sent, isBusy, hasFailed } = state;
+  if (isBusy || hasFailed || epoch === undefined) return null;
   if (due.length > 0 && stock.length > 0)
     return { f: "write", key: stock[0]!, value: due[0] === "delete" ? null : sent };
   if (stock.length >= 2 * changes.length) return null;
@@ -85,4 +90,11 @@ function advance(state: Lifecycles, key: string, value: Json): Lifecycles {
   return isRead
     ? { ...state, stock: [...stock, key], created: created + 1, isRead: false }
     : { ...state, isRead: true };
+}
+
+/** A change that may have taken effect is tried on the next key, because some stores refuse to delete a key a second time. */
+function dropDoubtful(state: Lifecycles, { type, key }: OpEvent): Lifecycles {
+  if (type !== "info" || key !== state.stock[0]) return state;
+  const stock = state.stock.slice(1);
+  return { ...state, stock, due: state.due.slice(0, stock.length) };
 }
