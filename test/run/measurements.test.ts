@@ -77,7 +77,8 @@ test.each([
   [1, 3, "writes stop", "writes stop"],
   [3, 1, "reads stop", "reads stop"],
 ])("of three replicas with R=%i and W=%i, one is available: %s; two are: %s", async (r, w, withOne, withTwo) => {
-  const store = `--mode quorum --read-quorum ${r} --write-quorum ${w} --set workload.cas=off`;
+  // With the usual two writers for each node, both may wait for a read, and the last node then gets no write for a while.
+  const store = `--mode quorum --read-quorum ${r} --write-quorum ${w} --set workload.cas=off --concurrency 30`;
   expect(await listAvailable(store, "majority lost,down,isolated")).toEqual([withOne, ...Array(6).fill(withTwo)]);
 });
 
