@@ -43,7 +43,7 @@ test.each([
   ["empty-log-has-no-term", "lost after a quiet time"],
   ["read-joins-old-round", "all links slow"],
   ["read-before-noop", "lost with slow links"],
-  ["retry-at-new-leader", "late replies from leader"],
+  ["retry-at-new-leader", "late replies"],
 ])("%s is found by the trial %s", async (bug, trial) => {
   const codes: (number | undefined)[] = [];
   while (codes.length < SEEDS && !codes.includes(1))
