@@ -13,6 +13,7 @@ import { suggestModel } from "./history/suggest-model.js";
 import { transactionsOf } from "./history/transactions.js";
 import type { LevelName } from "./isolation/levels.js";
 import { CLAIM_NAMES, type ClaimName, judgeHistory, type JudgeOptions, type RunVerdict } from "./judge.js";
+import type { ModelName } from "./model/models.js";
 import type { Verdict } from "./verdict.js";
 import { chooseWorkload, type WorkloadChoice } from "./workload/detect.js";
 import { checkFinalReads } from "./workload/final-reads.js";
@@ -117,12 +118,9 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   const options = asked.expect === undefined ? asked : applyExpected(read, asked, [asked.expect].flat());
   const workload = chooseWorkload(read, options);
   const { availability = read.test.availability, consistency } = options;
+  const registerClaim = consistency === undefined ? "linearizable" : "consistency";
   const claims = options.claims ?? [
-    workload === null
-      ? consistency === undefined
-        ? "linearizable"
-        : "consistency"
-      : checkerForWorkload(workload.name)!,
+    workload === null ? registerClaim : checkerForWorkload(workload.name)!,
     ...(availability === undefined ? [] : (["available"] as const)),
   ];
   const record = readRunRecord(read.history);
@@ -164,8 +162,9 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   const resolve = { invalid: confirmViolation, valid: confirmValid, unknown: () => first }[first.verdict.status];
   const judged = resolve(first, { history: read.history, doubts, judge });
   const { model = "auto" } = options;
-  const builtIn =
-    workload !== null || typeof model === "object" ? null : model === "auto" ? suggestModel(first.history) : model;
+  let builtIn: ModelName | null = null;
+  if (workload === null && typeof model !== "object") builtIn = model === "auto" ? suggestModel(first.history) : model;
+
   for (const doubt of judged.verdict.status === "unknown" ? [] : doubts) {
     const because = doubt.affects?.(proofOf(judged.verdict), builtIn) ?? null;
     if (because !== null) throw new HistoryError([{ line: 0, message: because }]);

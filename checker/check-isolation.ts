@@ -39,7 +39,7 @@ import { withMissedRows } from "./isolation/predicates.js";
 import { separateWrites } from "./isolation/repeats.js";
 import { checkRetries, findRetries } from "./isolation/retries.js";
 import { replay } from "./isolation/replay.js";
-import type { Verdict } from "./verdict.js";
+import { type Verdict, toValidity } from "./verdict.js";
 
 /** What the transactions do, and which levels they must have. */
 export interface IsolationOptions {
@@ -202,7 +202,7 @@ const verdict = (
   const { anomalies, txns } = selectAnomalies(history, candidates);
 
   const open = claimed.filter((level) => decisions.get(level)!.kind === "unknown");
-  const status = broken.length > 0 ? "invalid" : open.length > 0 ? "unknown" : "valid";
+  const status = toValidity({ isViolated: broken.length > 0, isUndecided: open.length > 0 });
   const strongest = strongestOf(those("holds"));
   const names = (levels: readonly Level[]): readonly string[] => levels.map(({ name }) => name).sort();
   const anomalyTypes = Object.keys(counts).sort();

@@ -158,7 +158,9 @@ const EVIDENCE_CHECKERS: { readonly [name: string]: Check } = {
   },
   "not-vacuous": (history, { model = "auto" }) => {
     const record = readRunRecord(history);
-    const given = model === "auto" ? undefined : typeof model === "string" ? createModel(model) : model;
+    const chosen = model === "auto" ? undefined : model;
+    const given = typeof chosen === "string" ? createModel(chosen) : chosen;
+
     return checkVacuity(history, record === null ? undefined : { ...record, plannedFaults: record.faults }, given);
   },
 };
@@ -425,7 +427,9 @@ export function listProperties({ checker, details }: Verdict<unknown>): readonly
     readonly models?: readonly string[];
     readonly claimed?: readonly string[];
   };
-  return (checker === "isolation" ? models : checker === "consistency" ? claimed : undefined) ?? [checker];
+  if (checker === "isolation") return models ?? [checker];
+  if (checker === "consistency") return claimed ?? [checker];
+  return [checker];
 }
 
 export const nameProperty = (verdict: Verdict<unknown>): string => listProperties(verdict).join(", ");

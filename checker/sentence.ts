@@ -31,8 +31,10 @@ export function keyPhrase(key: Json, rest = ""): Phrase {
 export function finishSentence([first = "", ...rest]: Sentence): Sentence {
   const capitalize = (text: string): string => (/^[\w-]+\d/.test(text) ? text : capital(text));
   const isName = typeof first !== "string" && (first.kind === "node" || first.kind === "key");
-  const start =
-    typeof first === "string" ? capitalize(first) : isName ? first : { ...first, text: capitalize(first.text) };
+  let start = first;
+  if (typeof first === "string") start = capitalize(first);
+  else if (!isName) start = { ...first, text: capitalize(first.text) };
+
   return [start, ...rest, ...(/[.!?]$/.test(sentenceText([start, ...rest])) ? [] : ["."])];
 }
 

@@ -58,3 +58,9 @@ export function findDetails(verdicts: readonly Verdict<unknown>[], name: string)
   const verdict = verdicts.find(({ checker }) => checker === name);
   return verdict === undefined || hasThrown(verdict) || typeof verdict.details !== "object" ? null : verdict.details;
 }
+
+/** The status of a check. A violation is a proof, so it counts even if something else is undecided. */
+export function toValidity(found: { readonly isViolated: boolean; readonly isUndecided: boolean }): Validity {
+  if (found.isViolated) return "invalid";
+  return found.isUndecided ? "unknown" : "valid";
+}

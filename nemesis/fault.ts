@@ -22,7 +22,7 @@ import { CRASH_LOOP, ROLLING } from "./faults/restarts.js";
 import { STARVE } from "./faults/starve.js";
 import type { Param, Values } from "./schedule/fault-params.js";
 import { listCutLinks } from "./schedule/grudge.js";
-import { isClient } from "./system.js";
+import { isClient, type LinkName } from "./system.js";
 
 export { BUILT_IN_KINDS, type BuiltInKind, FAULT_KINDS, type FaultKind } from "./fault-kinds.js";
 
@@ -68,7 +68,11 @@ export const nameFault = (fault: Fault): string => ("name" in fault ? fault.name
 /** The single clients that a fault hits. */
 export function listClients(fault: Fault): readonly string[] {
   if ("who" in fault) return fault.who === "leader" ? [] : fault.who.filter(isClient);
-  const links = "links" in fault ? fault.links : fault.grudge === "isolate-leader" ? [] : listCutLinks(fault.grudge);
+  let links: readonly LinkName[];
+  if ("links" in fault) links = fault.links;
+  else if (fault.grudge === "isolate-leader") links = [];
+  else links = listCutLinks(fault.grudge);
+
   return [...new Set(links.flatMap(({ from, to }) => [from, to]).filter(isClient))];
 }
 

@@ -42,7 +42,10 @@ async function work({ test, options, evaluation, keepsCluster }: WorkerJob, pick
 }
 
 function fail(error: unknown): void {
-  const type = error instanceof NodeStartError ? "start" : isUsageError(error) ? "usage" : "defect";
+  let type: "start" | "usage" | "defect" = "defect";
+  if (error instanceof NodeStartError) type = "start";
+  else if (isUsageError(error)) type = "usage";
+
   const stack = error instanceof Error ? error.stack : undefined;
   send({ kind: "failed", type, message: errorMessage(error), stack }, () => process.exit());
 }

@@ -87,7 +87,10 @@ export const collectSessionWrites = (
 ): readonly (readonly SessionWrites[])[] => {
   const byKey: SessionWrites[][] = Array.from({ length: sessions.keys }, () => []);
   for (const [node, writer] of sessions.writer.entries()) {
-    const write = kind === "own" && writer === IS_WRITE ? node : kind === "read" && writer >= 0 ? writer : -1;
+    let write = -1;
+    if (kind === "own" && writer === IS_WRITE) write = node;
+    else if (kind === "read" && writer >= 0) write = writer;
+
     if (write < 0) continue;
     const streams = byKey[sessions.key[node]!];
     const session = sessions.session[node]!;

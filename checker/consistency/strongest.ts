@@ -7,7 +7,7 @@
 
 import type { History } from "../history/operation.js";
 import { columnsOf, FAIL, OK } from "../history/operation-columns.js";
-import type { Validity, Verdict } from "../verdict.js";
+import { type Validity, type Verdict, toValidity } from "../verdict.js";
 import { checkConsistency } from "./check.js";
 import { CONSISTENCY_NAMES, type ConsistencyName, parseConsistencyName, strongerThan, weakerThan } from "./models.js";
 
@@ -137,7 +137,7 @@ export const checkStrongest = (
   const [explained] = sortViolated(found, broken?.model);
   return {
     checker: "consistency",
-    status: broken !== undefined ? "invalid" : open !== undefined ? "unknown" : "valid",
+    status: toValidity({ isViolated: broken !== undefined, isUndecided: open !== undefined }),
     because: describeStrongest(found, broken?.model),
     // The witness must match the model whose violation the sentence explains.
     witness: broken === undefined ? [] : (found.models.find(({ model }) => model === explained) ?? broken).witness,

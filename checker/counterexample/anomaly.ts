@@ -21,12 +21,10 @@ export const explainAnomaly = (
   // Transactions are named in the order in which they are drawn, so these edges must be created before the sentence.
   const first = edgesBeforeSentence(evidence, type, finding);
   const because = new Sentences(history, writers, cast).of(type, finding);
-  const edges =
-    finding.kind === "bad-read"
-      ? evidence.badRead(finding, because)
-      : finding.kind === "lost-update"
-        ? evidence.lostUpdate(finding, finding.txns.slice(0, TXNS_MAX))
-        : first;
+  let edges = first;
+  if (finding.kind === "bad-read") edges = evidence.badRead(finding, because);
+  else if (finding.kind === "lost-update") edges = evidence.lostUpdate(finding, finding.txns.slice(0, TXNS_MAX));
+
   const transactions = cast.shown();
   const omitted = [...new Set(txnsOf(finding))].filter((txn) => !cast.has(txn)).length;
   return { type, because, transactions, edges, omitted };

@@ -230,7 +230,10 @@ const PROOF_STEPS_MAX = 100_000;
 
 /** Swaps `state` and 0, because searches start at state 0. */
 function beginningAt(automaton: Automaton, state: number, positions: readonly number[]): Automaton {
-  const renamed = (one: number): number => (one === 0 ? state : one === state ? 0 : one);
+  const renamed = (one: number): number => {
+    if (one === 0) return state;
+    return one === state ? 0 : one;
+  };
   return {
     classOf: Int32Array.from(positions, (i) => automaton.classOf[i]!),
     effects: automaton.effects,

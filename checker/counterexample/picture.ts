@@ -20,7 +20,7 @@ interface Bar {
 /** Label styles from long to short. The first one that fits is used. */
 const STYLES: readonly ((op: ShownOperation, place: number) => string)[] = [
   (op) => labelOf(op.f === "read" ? "read ->" : op.f, op, 16),
-  (op) => labelOf(op.f === "read" ? "r" : op.f === "write" ? "w" : op.f, op, 8),
+  (op) => labelOf(op.f === "read" || op.f === "write" ? op.f[0]! : op.f, op, 8),
   (_, place) => nameOf(place),
 ];
 
@@ -119,7 +119,8 @@ function rowOf(own: readonly ShownOperation[], bars: readonly Bar[], { columnOf,
     const inside = (end === null ? width - 2 : (columnOf.get(end) ?? 0)) - from - 1;
     const before = Math.max(0, Math.floor((inside - label.length) / 2));
     const text = `${"-".repeat(before)}${label}`.padEnd(inside, "-");
-    row = `${row.padEnd(from)}|${text}${end === null ? "->" : op.type === "fail" ? "!" : "|"}`;
+    const endMark = op.type === "fail" ? "!" : "|";
+    row = `${row.padEnd(from)}|${text}${end === null ? "->" : endMark}`;
   }
   return row;
 }

@@ -37,6 +37,7 @@ export class TransactionNames {
 
 const show = (history: TxnHistory, txn: number, name: string): ShownTransaction => {
   const [invoked, completed] = [history.txnInvoked[txn] ?? NOT_INVOKED, history.txnCompleted[txn] ?? NEVER];
+
   return {
     name,
     invoked: invoked === NOT_INVOKED ? null : invoked,
@@ -44,7 +45,7 @@ const show = (history: TxnHistory, txn: number, name: string): ShownTransaction 
     invokedTime: invoked === NOT_INVOKED ? null : time(history.txnInvokedTime[txn]),
     completedTime: completed === NEVER ? null : time(history.txnCompletedTime[txn]),
     process: history.txnClient[txn]!,
-    type: TYPE_NAMES[history.txnType[txn] === 0 ? 0 : history.txnType[txn] === 1 ? 1 : 2],
+    type: TYPE_NAMES[history.txnType[txn]!] ?? "info",
     value: txnValue(history, txn),
   };
 };

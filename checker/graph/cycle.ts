@@ -28,7 +28,9 @@ export const classify = (steps: readonly Step[]): string | null => {
   else if (has(WR)) base = "G1c";
   else if (has(WW)) base = "G0";
   else return null;
-  return base + (has(REALTIME) ? "-realtime" : has(PROCESS) ? "-process" : "");
+
+  if (has(REALTIME)) return `${base}-realtime`;
+  return has(PROCESS) ? `${base}-process` : base;
 };
 
 /** The kinds of cycles, the gravest first. */

@@ -134,8 +134,12 @@ function sortByKey(columns: OperationColumns, kinds: Uint8Array, isAccess: Uint8
     const at = WIDTH * next[key[row]! - NO_KEY]!++;
     const kind = kinds[f[row]!];
     sorted[at] = row;
-    sorted[at + 1] = kind === READ ? result[row]! : kind === CAS ? values.member(value[row]!, 0) : ABSENT;
-    sorted[at + 2] = kind === WRITE ? value[row]! : kind === CAS ? values.member(value[row]!, 1) : ABSENT;
+    if (kind === READ) sorted[at + 1] = result[row]!;
+    else if (kind === CAS) sorted[at + 1] = values.member(value[row]!, 0);
+    else sorted[at + 1] = ABSENT;
+    if (kind === WRITE) sorted[at + 2] = value[row]!;
+    else if (kind === CAS) sorted[at + 2] = values.member(value[row]!, 1);
+    else sorted[at + 2] = ABSENT;
     sorted[at + 3] = invoked[row]!;
     sorted[at + 4] = type[row] === INFO ? NEVER : completed[row]!;
   }

@@ -81,9 +81,10 @@ export function doubtOutcomes({ guesses }: Mapper, rows: readonly number[]): rea
     const kind = guessed.has(row) ? answerOf(f) : "none";
     if (kind === "none" || kind === "other") return {};
     if (kind === "condition") return { type: "fail", result: false, error: null };
+    const emptyValue = f === "versioned-get" ? [null, 0] : null;
     return {
       type: "ok",
-      result: returnsValue(f) ? (f === "versioned-get" ? [null, 0] : null) : false,
+      result: returnsValue(f) ? emptyValue : false,
     };
   };
   return [

@@ -479,7 +479,9 @@ export class HistoryBuilder {
     const row = this.table.add(process, this.#nameOf(record), NO_KEY, NULL, event, this.#time);
     this.table.completed[row] = event;
     this.table.completedTime[row] = this.#time;
-    this.table.type[row] = record.type === OK_WORD ? OK : record.type === FAIL_WORD ? FAIL : INFO;
+    if (record.type === OK_WORD) this.table.type[row] = OK;
+    else if (record.type === FAIL_WORD) this.table.type[row] = FAIL;
+    else this.table.type[row] = INFO;
     if (record.isTransaction) {
       this.#addTransaction(record, row);
       this.#completions++;
@@ -532,7 +534,9 @@ export class HistoryBuilder {
     const isTransaction = table.transaction.length > row && table.transaction.buffer[row] !== -1;
     const isRepeated = record.f === this.#invokedF[slot] && record.key === this.#invokedKey[slot];
     if (!isTransaction && !isRepeated && !this.#matches(record, row)) return;
-    table.type[row] = type === OK_WORD ? OK : type === FAIL_WORD ? FAIL : INFO;
+    if (type === OK_WORD) table.type[row] = OK;
+    else if (type === FAIL_WORD) table.type[row] = FAIL;
+    else table.type[row] = INFO;
     table.completed[row] = event;
     table.completedTime[row] = this.#time;
     if (record.isGuess) this.guessed.push(row);

@@ -244,7 +244,8 @@ export const doubtInitial = (proof: readonly number[]): Doubt => ({
     }
     const text = canonical(first.value);
     const isCommon = observations.every(({ value }) => canonical(value) === text);
-    const option = !isCommon ? "observed" : /^[\w.-]+$/.test(text) ? text : `'${text.replaceAll("'", "\\u0027")}'`;
+    const shellWord = /^[\w.-]+$/.test(text) ? text : `'${text.replaceAll("'", "\\u0027")}'`;
+    const option = !isCommon ? "observed" : shellWord;
     const what = first.key === null ? "the object" : `key ${first.key}`;
     const writers = history.operations.filter(({ f, value }) => answerOf(f) === "none" && canonical(value) === text);
     const isOfOtherKey = writers.length > 0 && writers.every((writer) => writer.key !== first.key);

@@ -274,7 +274,8 @@ export class Mapper {
     // Otherwise false would count as a refusal.
     else if (outcome !== "ok" && record.result === FALSE && !(this.#hasOwnNames && isType(type)))
       record.result = ABSENT;
-    record.type = outcome === "no" ? (isAnswered ? OK_WORD : FAIL_WORD) : TYPES[outcome ?? "info"];
+    const refusalType = isAnswered ? OK_WORD : FAIL_WORD;
+    record.type = outcome === "no" ? refusalType : TYPES[outcome ?? "info"];
     if (guess === null) return;
     record.isGuess = true;
     if (this.guesses.size < RULES_SHOWN) this.guesses.add(guess.selector);
@@ -376,10 +377,15 @@ const pathOf = (name: string, parent: Column | null): string => (parent === null
 
 function propose(of: string, code: number, text: string): Outcome | null {
   const word = proposeOutcome(text);
-  if (of === "type") return code === TRUE ? "ok" : code === NULL ? "info" : word;
+  if (of === "type") {
+    if (code === TRUE) return "ok";
+    return code === NULL ? "info" : word;
+  }
   if (word === "invoke") return null;
-  if (of === "error")
-    return code === FALSE || code === 0 || /^(?:|<?nil>?|none)$/i.test(text) ? "ok" : word === "fail" ? null : word;
+  if (of === "error") {
+    if (code === FALSE || code === 0 || /^(?:|<?nil>?|none)$/i.test(text)) return "ok";
+    return word === "fail" ? null : word;
+  }
   // Where there is no condition, a number may as well be a version, a position or a count.
   const isFlag = answerOf(of) === "condition";
   if (code === TRUE || (code === 1 && isFlag) || text === "") return "ok";

@@ -381,7 +381,8 @@ export class Scanner {
     }
     const code = this.#named("");
     const value = this.values.value(code);
-    return value === "true" ? TRUE : value === "false" ? FALSE : code;
+    if (value === "true") return TRUE;
+    return value === "false" ? FALSE : code;
   }
 
   /** Reads a token as a string. */

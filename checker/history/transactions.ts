@@ -46,12 +46,11 @@ export function fromOperations(operations: readonly Operation[], workload: Trans
     builder.begin();
     const line = invoked + 1;
     const isAnswer = result !== null && repeatsSteps(value, result);
-    const problem =
-      type !== "ok" || isAnswer
-        ? micro.readValue(isAnswer ? result : value, values.code(type))
-        : result === null
-          ? "a transaction that ended ok has no result"
-          : describeOtherSteps(`event ${invoked}`);
+    let problem: string | null;
+    if (type !== "ok" || isAnswer) problem = micro.readValue(isAnswer ? result : value, values.code(type));
+    else if (result === null) problem = "a transaction that ended ok has no result";
+    else problem = describeOtherSteps(`event ${invoked}`);
+
     if (problem !== null) builder.problem(line, "malformed", `${JSON.stringify(value)}: ${problem}`);
     else if (micro.problem !== null) builder.problem(line, "unexpected-operation", micro.problem);
     builder.add(line);

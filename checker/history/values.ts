@@ -140,7 +140,10 @@ export class Values {
 
   ofMap(members: [name: string, code: number][]): number {
     const codes = members
-      .toSorted(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))
+      .toSorted(([a], [b]) => {
+        if (a < b) return -1;
+        return a > b ? 1 : 0;
+      })
       .flatMap(([name, code]) => [this.code(name), code]);
     return this.#ofMembers(MAP, codes, 0, codes.length);
   }

@@ -158,7 +158,10 @@ class Choices {
     if (domain === undefined) {
       const { alternatives, versionWriter, begun, ended } = this.#whole;
       const reader = this.#findReader(read);
-      const timeOf = (txn: number): number => (txn < 0 ? -1 : ended[txn] === OPEN_END ? begun[txn]! : ended[txn]!);
+      const timeOf = (txn: number): number => {
+        if (txn < 0) return -1;
+        return ended[txn] === OPEN_END ? begun[txn]! : ended[txn]!;
+      };
       const distance = (version: number): number => Math.abs(timeOf(versionWriter[version] ?? -1) - begun[reader]!);
       const versions = alternatives!.get(read)!.filter((version) => versionWriter[version] !== reader);
       domain = {

@@ -273,7 +273,10 @@ const shortestFrom = (
       const watch = follow(step.watch, by, rule);
       if (watch === null) continue;
       // Of the last dependency, `follow` only asks whether it is rw or ww.
-      const last = watch.last === "rw" ? 2 : watch.last === "ww" ? 1 : 0;
+      let last = 0;
+      if (watch.last === "rw") last = 2;
+      else if (watch.last === "ww") last = 1;
+
       const name = 18 * by.to + 6 * last + 2 * watch.antis + watch.overwrites;
       if (seen.has(name)) continue;
       seen.add(name);

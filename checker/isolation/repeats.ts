@@ -76,7 +76,10 @@ function assignReads(
   const deletes = new Map<number, number>();
   for (const element of writes.keys())
     if (history.elementValue(element) === null) deletes.set(elementKey[element]!, element);
-  const timeOf = (txn: number): number => (txn < 0 ? -1 : txnType[txn] === OK ? txnCompleted[txn]! : txnBegun[txn]!);
+  const timeOf = (txn: number): number => {
+    if (txn < 0) return -1;
+    return txnType[txn] === OK ? txnCompleted[txn]! : txnBegun[txn]!;
+  };
   const byKey = new Map<number, number[]>();
   for (const original of writes.keys()) addTo(byKey, elementKey[original]!, original);
   const known = new Map<

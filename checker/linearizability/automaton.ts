@@ -62,7 +62,10 @@ export class RegisterAutomaton implements Automaton {
     }
     this.#needs = needs;
     this.#leaves = leaves;
-    this.effects = needs.map((a, id) => (leaves[id] === NONE ? "read" : a === NONE ? "blind" : "update"));
+    this.effects = needs.map((a, id) => {
+      if (leaves[id] === NONE) return "read";
+      return a === NONE ? "blind" : "update";
+    });
   }
 
   stateOf(state: number): number {

@@ -37,7 +37,10 @@ export class TextAutomaton implements Automaton {
       update: new Map<string, number>(),
     };
     this.classOf = Int32Array.from(operations, (op) => {
-      const effect = isGet(op) ? "read" : isPut(op) ? "blind" : "update";
+      let effect: "read" | "blind" | "update" = "update";
+      if (isGet(op)) effect = "read";
+      else if (isPut(op)) effect = "blind";
+
       const text = textOf(op);
       const known = ids[effect].get(text);
       if (known !== undefined) return known;

@@ -2,7 +2,7 @@
 
 import type { RemainingSteps } from "../base/minimize.js";
 import { formatCount } from "../base/text.js";
-import type { Verdict } from "../verdict.js";
+import type { Verdict, Validity } from "../verdict.js";
 import type { Counterexample, LinearizabilityDetails } from "./details.js";
 import type { KeyCheck, KeyResult } from "./key-check.js";
 
@@ -45,14 +45,14 @@ export function mergeResults({ model, results, stepsMax, problem }: Found): Verd
   const events = counterexamples.flatMap(({ operations }) =>
     operations.flatMap(({ invoked, completed }) => (completed === null ? [invoked] : [invoked, completed])),
   );
-  const [status, because] =
-    problem !== null
-      ? (["unknown", problem] as const)
-      : invalid.length > 0
-        ? (["invalid", describeInvalid(counterexamples, invalid.length)] as const)
-        : unknown.length > 0
-          ? (["unknown", unknownBecause(unknown, results.length, stepsMax)] as const)
-          : (["valid", validBecause(results)] as const);
+  const conclude = (): readonly [status: Validity, because: string] => {
+    if (problem !== null) return ["unknown", problem];
+    if (invalid.length > 0) return ["invalid", describeInvalid(counterexamples, invalid.length)];
+    if (unknown.length > 0) return ["unknown", unknownBecause(unknown, results.length, stepsMax)];
+    return ["valid", validBecause(results)];
+  };
+
+  const [status, because] = conclude();
   return {
     status,
     checker: "linearizable",

@@ -51,7 +51,8 @@ export class ObjectKey extends KeyCheck {
       const found = checkText(kept);
       if (found === "declined") this.#contradiction = findKvContradiction(kept);
       else if (found !== "valid") this.#clash = found;
-      answer = found === "valid" ? found : (this.#clash ?? this.#contradiction) === null ? "declined" : "invalid";
+      const withoutOrder = (this.#clash ?? this.#contradiction) === null ? "declined" : "invalid";
+      answer = found === "valid" ? found : withoutOrder;
     }
     this.#monitor = answer === "declined" ? null : monitor;
     if (answer === "declined") return;

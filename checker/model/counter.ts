@@ -52,7 +52,8 @@ export const createCounter = (initial: number): Model<CounterState> => ({
       : operations,
   }),
   problem(op) {
-    const value = op.f === "read" ? (op.type === "ok" ? (op.result ?? 0) : 0) : op.value;
+    const readValue = op.type === "ok" ? (op.result ?? 0) : 0;
+    const value = op.f === "read" ? readValue : op.value;
     if (parseInteger(value) !== null || (op.f !== "read" && value === null)) return null;
     return `${op.f} at ${op.invoked} has the value ${canonical(value)}, expected a whole number`;
   },

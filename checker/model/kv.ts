@@ -29,11 +29,17 @@ export const isPut = (op: Operation): boolean =>
   op.f === "put" || op.f === "set" || op.f === "write" || (op.f === "delete" && reportedExistence(op) === null);
 
 /** The value that a get returned, or a put, delete or append wrote. */
-export const valueOf = (op: Operation): Json => (isGet(op) ? op.result : op.f === "delete" ? null : op.value);
+export const valueOf = (op: Operation): Json => {
+  if (isGet(op)) return op.result;
+  return op.f === "delete" ? null : op.value;
+};
 
 export const textOf = (op: Operation): string => toText(valueOf(op));
 
-const toText = (value: Json): string => (value === null ? "" : typeof value === "string" ? value : canonical(value));
+const toText = (value: Json): string => {
+  if (value === null) return "";
+  return typeof value === "string" ? value : canonical(value);
+};
 
 /** Whether a key is a string that is only read, replaced and extended, and on which "" and null mean the same. */
 export const isText = (initial: unknown, operations: readonly Operation[]): boolean =>
@@ -92,7 +98,8 @@ export function indexSources(operations: readonly Operation[]): (get: Operation)
 
 function reportedExistence({ type, value, result }: Operation): boolean | null {
   if (type !== "ok" || result === value) return null;
-  return result === true || result === 1 ? true : result === false || result === 0 ? false : null;
+  if (result === true || result === 1) return true;
+  return result === false || result === 0 ? false : null;
 }
 
 const holds = (state: Json, value: Json): boolean => isSameValue(state, value) || (state === null && value === "");
@@ -108,8 +115,10 @@ function step(state: Json, op: Operation): Json | typeof INCONSISTENT {
   return holds(state, from) ? to : INCONSISTENT;
 }
 
-const effect = (op: Operation): OperationEffect =>
-  isGet(op) || op.f === "versioned-get" || isScan(op) || isRefused(op) ? "read" : isPut(op) ? "blind" : "update";
+const effect = (op: Operation): OperationEffect => {
+  if (isGet(op) || op.f === "versioned-get" || isScan(op) || isRefused(op)) return "read";
+  return isPut(op) ? "blind" : "update";
+};
 
 function problem(op: Operation): string | null {
   if (isScan(op)) {

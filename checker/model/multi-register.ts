@@ -53,12 +53,11 @@ export const createMultiRegister = (initial: State): Model<State> => ({
     const left = micros.map(({ write, key, value }): Json => [write ? "write" : "read", key, value]);
     return copyOperation(op, { value: left, result: op.type === "ok" ? left : null });
   },
-  problem: (op) =>
-    parseMicroOperations(op) === null
-      ? `txn at ${op.invoked} is ${canonical(op.type === "ok" ? op.result : op.value)}, expected a list of ["read" or "write", key, value]`
-      : op.type === "ok" && !repeatsSteps(op.value, op.result)
-        ? describeOtherSteps(`event ${op.invoked}`)
-        : null,
+  problem: (op) => {
+    if (parseMicroOperations(op) === null)
+      return `txn at ${op.invoked} is ${canonical(op.type === "ok" ? op.result : op.value)}, expected a list of ["read" or "write", key, value]`;
+    return op.type === "ok" && !repeatsSteps(op.value, op.result) ? describeOtherSteps(`event ${op.invoked}`) : null;
+  },
 });
 
 /** The reads and writes of a transaction; only its writes if the outcome is unknown. null if the value is malformed. */

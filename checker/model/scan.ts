@@ -91,8 +91,10 @@ export function createScannedKv(
     }));
     return required.filter(({ value }) => value !== null).length === rowsOf(scan).length ? required : null;
   });
-  const restrict = (op: Operation, kept: ReadonlySet<string>): Operation | null =>
-    isScan(op) ? restrictScan(op, kept) : kept.has(op.key!) ? op : null;
+  const restrict = (op: Operation, kept: ReadonlySet<string>): Operation | null => {
+    if (isScan(op)) return restrictScan(op, kept);
+    return kept.has(op.key!) ? op : null;
+  };
   return markBuiltIn({
     name: "scanned kv",
     init,

@@ -24,7 +24,8 @@ export const setModel: Model<State> = {
     if (op.f === "read") return op.type !== "ok" || sameElements(state, op.result ?? []) ? state : INCONSISTENT;
     const element = canonical(op.value);
     const had = state.includes(element);
-    const changed = op.f === "contains" ? had : op.f === "add" ? !had : had;
+    const changed = op.f === "add" ? !had : had;
+
     if (op.type === "ok" && typeof op.result === "boolean" && op.result !== changed) return INCONSISTENT;
     if (op.f === "contains" || !changed) return state;
     return op.f === "add" ? [...state, element].sort() : state.filter((other) => other !== element);

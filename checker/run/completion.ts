@@ -231,8 +231,13 @@ function describeServed(history: History, { operations }: RunRecord): string {
     served[effectsOfRow(columns, row, operations).writes ? "writes" : "reads"] = true;
   }
   const byService = new Map<string, string[]>();
-  for (const [name, { reads, writes }] of [...byNode].sort(([a], [b]) => a.length - b.length || (a < b ? -1 : 1)))
-    addTo(byService, reads ? (writes ? "reads and writes" : "reads") : writes ? "writes" : "nothing", name);
+  for (const [name, { reads, writes }] of [...byNode].sort(([a], [b]) => a.length - b.length || (a < b ? -1 : 1))) {
+    let served = "nothing";
+    if (reads) served = writes ? "reads and writes" : "reads";
+    else if (writes) served = "writes";
+
+    addTo(byService, served, name);
+  }
   return [...byService].map(([what, all]) => `${all.join(", ")} (${what})`).join("; ");
 }
 

@@ -3,7 +3,7 @@
 import { formatValue } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { cutHistory, eventsOf, type History, type Operation } from "../history/operation.js";
-import type { Validity, Verdict } from "../verdict.js";
+import { type Validity, type Verdict, toValidity } from "../verdict.js";
 
 import type { ComparisonResult, ConvergenceDetails, Disagreement } from "./convergence-details.js";
 import { type Dump, type DumpRounds, collectDumpRounds } from "./rounds.js";
@@ -146,16 +146,12 @@ const compareStates = (
   };
   const bad = (differing.length > 0 && settled) || comparison.phantoms.length > 0;
   const open = !canLose || differing.length > 0 || (wait?.skipped.length ?? 0) > 0;
-  const status: Validity = bad ? "invalid" : open ? "unknown" : "valid";
+  const status: Validity = toValidity({ isViolated: bad, isUndecided: open });
+  const describe = { valid: describeAgreement, invalid: describeViolation, unknown: describeUnknown };
   return {
     checker: "converges",
     status,
-    because:
-      status === "valid"
-        ? describeAgreement(comparison)
-        : status === "invalid"
-          ? describeViolation(comparison)
-          : describeUnknown(comparison),
+    because: describe[status](comparison),
     witness: status === "invalid" ? collectWitness(comparison) : [],
     details: detailsOf(comparison),
   };
@@ -390,5 +386,7 @@ const describeDisagreement = ({ disagreements }: Final): string => {
   return `The replicas disagree on ${formatCount(disagreements.length, "key")}: ${formatValue(first.key)} is ${sides.join(" and ")}`;
 };
 
-const formatValues = (values: readonly Json[] | null): string =>
-  values === null ? "absent" : values.length === 1 ? formatValue(values[0] ?? null) : `siblings ${formatValue(values)}`;
+const formatValues = (values: readonly Json[] | null): string => {
+  if (values === null) return "absent";
+  return values.length === 1 ? formatValue(values[0] ?? null) : `siblings ${formatValue(values)}`;
+};

@@ -281,7 +281,10 @@ class Selection {
 
   #dropStartUp(gaps: readonly Gap[]): readonly Gap[] {
     const beginMs = this.#samples.span?.fromMs ?? Infinity;
-    return gaps.flatMap((gap) => (gap.fromMs >= beginMs ? gap : gap.toMs > beginMs ? { ...gap, fromMs: beginMs } : []));
+    return gaps.flatMap((gap) => {
+      if (gap.fromMs >= beginMs) return gap;
+      return gap.toMs > beginMs ? { ...gap, fromMs: beginMs } : [];
+    });
   }
 
   #overlaps(row: number, periods: readonly TimeRange[]): boolean {

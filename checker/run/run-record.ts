@@ -227,6 +227,10 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
   const leftOut = fieldsOf(last("left-out")?.value);
   const trials = parseTrials(run);
   const { interrupted } = fieldsOf(last("end")?.value);
+  let end: "interrupted" | "complete" | "missing" = "missing";
+  if (interrupted === true) end = "interrupted";
+  else if (interrupted === false && last("start")) end = "complete";
+
   return {
     faults: [...textsOf(plan["faults"]), ...trials.flatMap(({ faults }) => faults), ...textsOf(leftOut["faults"])],
     baseline: parseBaseline(last("baseline")?.value),
@@ -254,7 +258,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     ...(last("files") && { sharedFiles: textsOf(shared), earlierFiles: textsOf(earlier) }),
     hasFinalReads: last("final-reads") !== undefined,
     waits: parseWaits(run),
-    end: interrupted === true ? "interrupted" : interrupted === false && last("start") ? "complete" : "missing",
+    end,
   };
 });
 
@@ -360,7 +364,10 @@ const UNSENT_MAX = 2e7;
 /** Null if the history has no due times, or malformed counts. */
 export function readUnsent(history: History): readonly UnsentEntry[] | null {
   if ((readRunRecord(history)?.load?.rate ?? null) === null) return null;
-  const entries = (history.run ?? []).flatMap(({ f, value }) => (f !== "unsent" ? [] : isArray(value) ? value : null));
+  const entries = (history.run ?? []).flatMap(({ f, value }) => {
+    if (f !== "unsent") return [];
+    return isArray(value) ? value : null;
+  });
   const isEntry = (entry: Json): entry is UnsentEntry => isArray(entry) && entry.length === 3 && entry.every(isCount);
   if (!entries.every(isEntry)) return null;
   return entries.reduce((sum, [, reads, writes]) => sum + reads + writes, 0) <= UNSENT_MAX ? entries : null;

@@ -111,7 +111,10 @@ export const findLostWrites = (
       lost.push({ key, value: values[register.written[i]!] ?? null, invoked: op.invoked, op });
     }
   }
-  return lost.sort((a, b) => (a.key === b.key ? a.invoked - b.invoked : a.key < b.key ? -1 : 1));
+  return lost.sort((a, b) => {
+    if (a.key === b.key) return a.invoked - b.invoked;
+    return a.key < b.key ? -1 : 1;
+  });
 };
 
 /** With partial replication only the nodes that hold the key are its replicas, unless there are too few of them. */

@@ -66,10 +66,14 @@ function findMissesOf(register: Register): readonly Miss[] {
     if (miss === undefined) continue;
     const showsOldWrite = (position = -1): boolean => position >= 0 && writtenBy[position]! < miss.read.invoked;
     const here = fresh.get(miss.read.node);
+    let fate: "missing" | "kept" | "overwritten" = "overwritten";
+    if (next < 0) fate = "missing";
+    else if (showsOldWrite(next)) fate = "kept";
+
     found.push({
       ...miss,
       caughtUp: showsOldWrite(here) ? reads[here!]!.invoked : null,
-      fate: next < 0 ? "missing" : showsOldWrite(next) ? "kept" : "overwritten",
+      fate,
     });
   }
   return found;
@@ -92,7 +96,11 @@ function findLatestSources({ readSpans, writeSpans, returned, written, valueCoun
 export function describeMiss({ read, write }: Pick<Miss, "read" | "write">): Sentence {
   const seen = formatShort(valueRead(read));
   const [from, to] = [valueRead(write), valueWritten(write)].map(formatShort);
-  const missed = write.f === "cas" ? `cas from ${from} to ${to}` : write.value === null ? "delete" : `write of ${to}`;
+  let missed: string;
+  if (write.f === "cas") missed = `cas from ${from} to ${to}`;
+  else if (write.value === null) missed = "delete";
+  else missed = `write of ${to}`;
+
   return finishSentence([
     clientPhrase(clientOf(read)),
     read.f === "cas" ? " replaced " : " read ",

@@ -3,7 +3,7 @@
 import { formatValue } from "../history/canonical.js";
 import { clientOf, endOf, eventsOf, type History, type Operation } from "../history/operation.js";
 import { valueRead } from "../model/register.js";
-import type { Verdict } from "../verdict.js";
+import { type Verdict, toValidity } from "../verdict.js";
 import { computeReadBounds, FRESH, NOBODY, UNWRITTEN } from "./per-read.js";
 import { type Register, registersOf } from "../history/registers.js";
 import { countBelow } from "../base/lists.js";
@@ -51,7 +51,7 @@ export const checkWeakRegister = (history: History, kind: WeakRegister): Verdict
   const [worst] = bad;
   return {
     checker: kind,
-    status: worst !== undefined ? "invalid" : reads === 0 || ambiguous > 0 ? "unknown" : "valid",
+    status: toValidity({ isViolated: worst !== undefined, isUndecided: reads === 0 || ambiguous > 0 }),
     because:
       worst === undefined ? describeNoViolation(kind, reads, ambiguous) : describeViolation(kind, worst, bad.length),
     witness: worst === undefined ? [] : eventsOf([worst.read, worst.source, worst.over].filter((op) => op !== null)),

@@ -4,7 +4,7 @@ import { formatValue } from "../history/canonical.js";
 import { clientOf, eventsOf, type History, type Operation } from "../history/operation.js";
 import { quantile, sortNumbers } from "../quantile.js";
 import { valueRead, valueWritten } from "../model/register.js";
-import type { Verdict } from "../verdict.js";
+import { type Verdict, toValidity } from "../verdict.js";
 import type { StaleRead, StalenessDetails } from "./details.js";
 import { computeReadBounds, FRESH, NOBODY, type ReadBounds, UNWRITTEN } from "./per-read.js";
 import { type Register, registersOf } from "../history/registers.js";
@@ -43,7 +43,7 @@ export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
   const worst = tally.found[0];
   return {
     checker: "fresh",
-    status: worst !== undefined ? "invalid" : tally.reads === 0 || tally.unwritten !== null ? "unknown" : "valid",
+    status: toValidity({ isViolated: worst !== undefined, isUndecided: tally.reads === 0 || tally.unwritten !== null }),
     because: `${worst === undefined ? describeNoStaleRead(tally) : describeWorstRead(worst, tally)}${describeInversions(tally)}`,
     witness:
       worst === undefined

@@ -102,8 +102,10 @@ const replacesValue = (op: Operation): boolean => isPut(op) || op.f === "cas" ||
 
 const changesByValue = ({ f }: Operation): boolean => ["add", "broadcast", "append", "remove"].includes(f);
 
-const findWrittenValue = (op: Operation): Json =>
-  op.f === "cas" ? (casPair(op)?.[1] ?? null) : op.f === "delete" ? null : op.value;
+const findWrittenValue = (op: Operation): Json => {
+  if (op.f === "cas") return casPair(op)?.[1] ?? null;
+  return op.f === "delete" ? null : op.value;
+};
 
 /**
  * The writes of unknown outcome, without those that had taken effect by the end of one of the `earlier` reads. A read proves that

@@ -3,6 +3,7 @@
 import { isObject, type JsonObject } from "../base/json.js";
 import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
+import type { Json } from "../history/event.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
 import { withOperations } from "../history/operation-columns.js";
 import type { Verdict } from "../verdict.js";
@@ -66,7 +67,12 @@ function findLastSightings({ operations }: History): readonly number[] {
   const open = new Map<string, number>();
   const completed = new Set<string>();
   for (const op of operations) {
-    const job = canonical(op.f === "enqueue" ? op.value : op.f === "take" ? op.result : (fieldsOf(op)["job"] ?? null));
+    let jobId: Json;
+    if (op.f === "enqueue") jobId = op.value;
+    else if (op.f === "take") jobId = op.result;
+    else jobId = fieldsOf(op)["job"] ?? null;
+
+    const job = canonical(jobId);
     if (op.f === "complete" && op.type !== "fail") completed.add(job);
     else if (op.type === "ok" && (op.f === "enqueue" || open.has(job))) open.set(job, op.invoked);
   }
@@ -78,7 +84,11 @@ const fieldsOf = ({ value }: Operation): JsonObject => (isObject(value) ? value 
 function toLockOperation(op: Operation): Operation | [] {
   const job = op.f === "take" ? op.result : (fieldsOf(op)["job"] ?? null);
   if (op.f === "enqueue" || job === null) return [];
-  const f = op.f === "take" ? "acquire" : op.f === "complete" ? "release" : op.f;
+  let f: string;
+  if (op.f === "take") f = "acquire";
+  else if (op.f === "complete") f = "release";
+  else f = op.f;
+
   return copyOperation(op, { f, key: canonical(job), result: null });
 }
 

@@ -188,7 +188,8 @@ const nameClient = ({ acquire }: Holder): string =>
 const nameLock = ({ acquire: { key } }: Holder, noun = "lock"): string => `the ${noun}${key === null ? "" : ` ${key}`}`;
 
 function describeOverlap([first, second]: readonly [Holder, Holder], noun = "lock"): Finding {
-  const verb = second.acquire.f === "renew" ? "renewed" : noun === "lock" ? "acquired" : "took";
+  const acquireVerb = noun === "lock" ? "acquired" : "took";
+  const verb = second.acquire.f === "renew" ? "renewed" : acquireVerb;
   const proof = [first.acquire, second.acquire, first.last, ...(first.isAutomatic ? [second.last] : []), first.release];
   return {
     kind: "overlapping",

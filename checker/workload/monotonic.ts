@@ -128,8 +128,10 @@ const isGrowing = ([f, , value]: MicroOp): boolean =>
   f === "r" || (f === "add" && typeof value === "number" && value > 0);
 
 /** An untouched key is smaller than every value. */
-const parseLevel = (value: Json): number | null =>
-  value === null ? Number.NEGATIVE_INFINITY : typeof value === "number" ? value : null;
+const parseLevel = (value: Json): number | null => {
+  if (value === null) return Number.NEGATIVE_INFINITY;
+  return typeof value === "number" ? value : null;
+};
 
 /**
  * Finds a cycle of constraints. Besides observations, the graph has a node for each value of each key, which follows the
@@ -164,7 +166,10 @@ const findCycle = (observations: readonly Observation[], realTime: boolean): rea
 };
 
 /** Without subtraction, because -Infinity - -Infinity is NaN. */
-const ascending = (a: number, b: number): number => (a === b ? 0 : a < b ? -1 : 1);
+const ascending = (a: number, b: number): number => {
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
+};
 
 const addLevels = (
   edges: EdgeList,

@@ -153,7 +153,10 @@ function includeHub(grudge: Grudge, hub: NodeName | undefined): Grudge {
   );
   const other = cut.find((node) => node !== CLIENTS);
   if (hub === undefined || other === undefined || cut.includes(hub)) return grudge;
-  return renameNodes(grudge, (node) => (node === hub ? other : node === other ? hub : node));
+  return renameNodes(grudge, (node) => {
+    if (node === hub) return other;
+    return node === other ? hub : node;
+  });
 }
 
 async function cutLinks(context: InjectionContext, fault: Values<typeof fields>): Promise<InjectionResult> {

@@ -227,9 +227,10 @@ function lastLine(fd: number, size: number): Buffer {
  */
 export function listOwnFiles(folder: string): readonly string[] {
   const list = (path: string): readonly string[] =>
-    readdirSync(path, { withFileTypes: true }).flatMap((entry) =>
-      entry.isDirectory() ? list(join(path, entry.name)) : entry.isFile() ? [join(path, entry.name)] : [],
-    );
+    readdirSync(path, { withFileTypes: true }).flatMap((entry) => {
+      if (entry.isDirectory()) return list(join(path, entry.name));
+      return entry.isFile() ? [join(path, entry.name)] : [];
+    });
   return isOwnFolder(folder) ? list(folder).toSorted() : [];
 }
 

@@ -189,8 +189,10 @@ const isSameKind = (a: NodeName, b: NodeName): boolean => (a === CLIENTS) === (b
 
 const swapNodes =
   (a: NodeName, b: NodeName) =>
-  (node: NodeName): NodeName =>
-    node === a ? b : node === b ? a : node;
+  (node: NodeName): NodeName => {
+    if (node === a) return b;
+    return node === b ? a : node;
+  };
 
 export const renameNodes = (grudge: Grudge, name: (node: NodeName) => NodeName): Grudge =>
   Object.fromEntries(Object.entries(grudge).map(([receiver, senders]) => [name(receiver), senders.map(name)]));

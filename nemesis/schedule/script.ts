@@ -226,14 +226,11 @@ class ScriptReader {
 }
 
 /** Formats a field as it would appear in a statement. */
-const formatField = (json: unknown): string =>
-  json === null || json === undefined
-    ? ""
-    : Array.isArray(json)
-      ? json.join(",")
-      : typeof json === "string" || typeof json === "number"
-        ? String(json)
-        : JSON.stringify(json);
+const formatField = (json: unknown): string => {
+  if (json === null || json === undefined) return "";
+  if (Array.isArray(json)) return json.join(",");
+  return typeof json === "string" || typeof json === "number" ? String(json) : JSON.stringify(json);
+};
 
 /** Verbs that end faults, and the kind that they end; null: all open faults, or those named. */
 const ENDS: ReadonlyMap<string, FaultKind | null> = new Map([

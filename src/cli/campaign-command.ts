@@ -290,8 +290,9 @@ async function readSettings(flags: Flags, seed: number, hazards: readonly Hazard
     const loaded = databases.get(setting.db)!;
     const checklist = createChecklist(loaded, setting);
     const order = checklist === null ? [] : orderChecklist(checklist, seed);
+    const databaseName = database.name === REFERENCE ? "the reference store" : database.name;
     return {
-      name: axes.length > 0 ? formatSetting(own) : database.name === REFERENCE ? "the reference store" : database.name,
+      name: axes.length > 0 ? formatSetting(own) : databaseName,
       expected: "valid",
       simulated: simulated === true,
       drawn: true,

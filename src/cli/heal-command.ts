@@ -52,12 +52,10 @@ Exit codes: 0 nothing is left, 254 a fault is still in effect, or invalid input`
       if (flags.via !== undefined && flags.hosts === undefined) problems.push(`--via "${flags.via}" requires --hosts`);
       if (problems.length > 0) throw new UsageError("cannot heal:", problems);
       const isLocal = flags.hosts === undefined;
-      const journals =
-        runs.length === 0
-          ? isLocal
-            ? listJournals(null)
-            : []
-          : runs.flatMap((run) => listJournals(realpathSync(run)));
+      let journals: readonly string[];
+      if (runs.length === 0) journals = isLocal ? listJournals(null) : [];
+      else journals = runs.flatMap((run) => listJournals(realpathSync(run)));
+
       const reports: Report[] = flags.hosts === undefined ? [] : await healHosts(flags.hosts, flags.via);
       for (const journal of journals) reports.push(await healJournal(journal));
       process.stdout.write(

@@ -54,7 +54,8 @@ export function readTestFlags(flags: object): GivenOptions {
 
 function describe(schema: Options[string]): string {
   const { default: usual } = readMeta(schema);
-  const shown = typeof usual === "boolean" ? (usual ? "on" : "off") : usual;
+  const onOrOff = usual ? "on" : "off";
+  const shown = typeof usual === "boolean" ? onOrOff : usual;
   return shown === undefined ? `${schema.description}` : `${schema.description} (default: ${shown})`;
 }
 

@@ -174,9 +174,10 @@ export function fillLaunchTemplate(
   const { firstArgs = [], firstEnv } = node.isRestart === true ? {} : template;
   return {
     command: fill(command, values),
-    args: [...args, ...firstArgs].flatMap((arg) =>
-      arg === "{peers...}" ? peers : arg === "{nodes...}" ? nodes : fill(arg, values),
-    ),
+    args: [...args, ...firstArgs].flatMap((arg) => {
+      if (arg === "{peers...}") return peers;
+      return arg === "{nodes...}" ? nodes : fill(arg, values);
+    }),
     env: fillAll({ ...env, ...firstEnv }),
     files: fillAll(files),
     ...(cwd === undefined ? {} : { cwd }),

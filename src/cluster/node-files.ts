@@ -212,8 +212,10 @@ function describeBoundary(
     findExisting,
   );
   const further = [...[dirname(project)].filter(isWritable), ...above].filter((path) => !TEMPORARY.includes(path));
-  const copies =
-    root === undefined ? listCopies(launch, [project, cwd, ...further]) : root.cwd === undefined ? [cwd] : [];
+  let copies: readonly string[] = [];
+  if (root === undefined) copies = listCopies(launch, [project, cwd, ...further]);
+  else if (root.cwd === undefined) copies = [cwd];
+
   const locate = (path: string): readonly string[] =>
     copies.some((copy) => isWithin(path, copy)) ? [path] : (root?.layers ?? []).map((layer) => join(layer, path));
   const hidden = hide

@@ -73,8 +73,10 @@ export function dropUsage(lines: readonly string[]): readonly string[] {
   return kept.length === 0 ? lines : kept;
 }
 
-export const describeStatus = ({ code, signal }: ExitStatus): string =>
-  signal !== null ? `signal ${signal}` : code !== null ? `exit code ${code}` : "unknown status";
+export const describeStatus = ({ code, signal }: ExitStatus): string => {
+  if (signal !== null) return `signal ${signal}`;
+  return code !== null ? `exit code ${code}` : "unknown status";
+};
 
 /** The program of a node did not start, which is not a defect of kvtest. */
 export class NodeStartError extends Error {

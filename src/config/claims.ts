@@ -57,14 +57,10 @@ function claimPromises(
   const { registers, transactions, convergesUnder = faults } = promises;
   const checker = checkerForWorkload(check.name);
   const isWeak = checker === null && registers !== null && registers !== "linearizable";
-  const main: readonly ClaimName[] =
-    checker === null
-      ? registers === null
-        ? []
-        : [isWeak ? "consistency" : "linearizable"]
-      : workload.methods !== undefined || isPromised(workload, checker, transactions)
-        ? [checker]
-        : [];
+  let main: readonly ClaimName[] = [];
+  if (checker === null) main = registers === null ? [] : [isWeak ? "consistency" : "linearizable"];
+  else if (workload.methods !== undefined || isPromised(workload, checker, transactions)) main = [checker];
+
   // Registers can be read one by one, at the nodes that serve clients.
   const isReadable = support.operations.includes("dump") || (checker === null && support.clientNodes === "all");
   const converges =
@@ -109,8 +105,11 @@ function findExpectProblems(
 ): readonly string[] {
   const { name, check, methods } = workload;
   const checker = check === undefined ? undefined : checkerForWorkload(check.name);
-  const own: readonly ClaimName[] =
-    checker === undefined ? [] : checker === null ? ["linearizable", "consistency", "fresh", "durable"] : [checker];
+  let own: readonly ClaimName[];
+  if (checker === undefined) own = [];
+  else if (checker === null) own = ["linearizable", "consistency", "fresh", "durable"];
+  else own = [checker];
+
   // The state of a replica is read as keys and values.
   const decidable = methods === undefined ? [...own, "converges" as const] : own;
   const undecided = claims
@@ -120,12 +119,13 @@ function findExpectProblems(
     check === undefined
       ? "converges or limits; add a checker for more"
       : `some of ${decidable.map((claim) => MEANINGS[claim] ?? claim).join(", ")}`;
-  const wrongModels =
-    checker === "isolation"
-      ? levelProblems(models)
-      : checker === null
-        ? models.map(parseConsistencyName).flatMap((parsed) => (parsed.kind === "problem" ? parsed.problem : []))
-        : [];
+  let wrongModels: readonly string[] = [];
+  if (checker === "isolation") wrongModels = levelProblems(models);
+  else if (checker === null)
+    wrongModels = models
+      .map(parseConsistencyName)
+      .flatMap((parsed) => (parsed.kind === "problem" ? parsed.problem : []));
+
   return [
     ...wrongModels.map((problem) => `--expect: ${problem}`),
     ...(undecided.length === 0

@@ -166,8 +166,12 @@ async function loadFile(name: string, cwd: string, outer: readonly string[] = []
   const read = await readConfigFile(file);
   if ("problems" in read) return inFile(...read.problems);
   const suite = isTest(read.data) ? undefined : suiteOutline.safeParse(read.data).data;
-  const [first, ...others] =
-    suite === undefined ? [{ database: read.data }] : suite.database === undefined ? (suite.tests ?? []) : [suite];
+  let tests: { database?: unknown; run?: Record<string, unknown> | undefined }[];
+  if (suite === undefined) tests = [{ database: read.data }];
+  else if (suite.database === undefined) tests = suite.tests ?? [];
+  else tests = [suite];
+
+  const [first, ...others] = tests;
   if (others.some(({ database }) => database !== first?.database))
     return inFile("its tests use different databases (choose one with --db NAME, --db FILE or --db reference)");
   const given = suite === undefined ? read.data : (first?.database ?? REFERENCE);

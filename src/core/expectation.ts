@@ -97,7 +97,11 @@ export function parseExpectation(text: string): Expectation | { readonly kind: "
   if (metric === null) return problem(`unknown metric "${name}" (expected one of ${Object.keys(METRICS).join(", ")})`);
   const bound = parseAmount(Number(amount), unit, METRICS[metric]);
   if (bound === null) return problem(`invalid limit "${amount}${unit}" (expected ${UNITS[METRICS[metric]]})`);
-  const during = when === undefined ? null : when === "outside" ? "calm" : parseFaultKind(whichFault ?? "");
+  let during: string | null;
+  if (when === undefined) during = null;
+  else if (when === "outside") during = "calm";
+  else during = parseFaultKind(whichFault ?? "");
+
   if (when === "outside" && whichFault !== "faults")
     return problem(`invalid period "outside ${whichFault}" (expected "outside faults")`);
   if (when !== undefined && during === null) {
@@ -109,7 +113,11 @@ export function parseExpectation(text: string): Expectation | { readonly kind: "
     return problem(`"${name}" is measured over the whole run and cannot be limited to a period`);
   if (metric === "recovery" && during === "calm")
     return problem('"recovery" is measured after faults, not outside them');
-  const f = operation === undefined ? null : operation === "cas" ? operation : operation.replace(/s$/, "");
+  let f: string | null;
+  if (operation === undefined) f = null;
+  else if (operation === "cas") f = operation;
+  else f = operation.replace(/s$/, "");
+
   const only = METRICS_OF_RUN[metric];
   if (f !== null && only !== undefined && f !== only)
     return problem(`invalid operations "of ${operation}" (expected "of ${only}s" or nothing: "${name}" is about them)`);

@@ -49,7 +49,10 @@ export const NO_FAULT = "no fault";
 
 /** The roles in a cluster of this size, one for each node. A smaller cluster has some of the roles of a larger one. */
 export const listRoles = (count: number): readonly string[] =>
-  Array.from({ length: count }, (_, i) => (i === 0 ? "leader" : i === count - 1 ? "follower" : `follower-${i + 1}`));
+  Array.from({ length: count }, (_, i) => {
+    if (i === 0) return "leader";
+    return i === count - 1 ? "follower" : `follower-${i + 1}`;
+  });
 
 export const listFaults = (trials: readonly Trial[]): readonly TimedFault[] =>
   trials.flatMap(({ steps }) => steps.flatMap(({ faults }) => faults));

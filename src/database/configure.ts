@@ -145,13 +145,12 @@ export function placeNodes(
     const unknown = some === "leader" ? [] : some.filter((node) => !nodes.includes(node));
     refuse(unknown.length > 0, invalidValue(field, unknown.join(","), `expected some of ${nodes.join(", ")}`));
   }
-  const required = attach
-    ? "direct"
-    : isOnHosts
-      ? "hosts"
-      : needsNamespaces(definition, nodes)
-        ? "namespaces"
-        : definition.network;
+  let required: "links" | "namespaces" | "direct" | "hosts" | undefined;
+  if (attach) required = "direct";
+  else if (isOnHosts) required = "hosts";
+  else if (needsNamespaces(definition, nodes)) required = "namespaces";
+  else required = definition.network;
+
   const suggested = parseValue(
     `run.network of ${name}`,
     run["network"],
@@ -178,6 +177,10 @@ export function describeDefinitionSupport(
     ...(maintain === undefined ? [] : (["maintenance"] as const)),
   ];
   const actions = NODE_ACTIONS.filter((action) => attach?.commands?.[action] !== undefined);
+  let addressedNodes: "some" | "leader" | "all" = "some";
+  if (clientNodes === "leader") addressedNodes = "leader";
+  else if (nodes.every((node) => clientNodes.includes(node))) addressedNodes = "all";
+
   return {
     operations: listOperations(definition),
     transactions: definition.workloads,
@@ -196,8 +199,7 @@ export function describeDefinitionSupport(
         ),
     findsLeaderByWrites,
     hasFailover: typeof leader !== "string",
-    clientNodes:
-      clientNodes === "leader" ? "leader" : nodes.every((node) => clientNodes.includes(node)) ? "all" : "some",
+    clientNodes: addressedNodes,
   };
 }
 

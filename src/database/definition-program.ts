@@ -93,6 +93,13 @@ export function createExternalProgram({
   const refuse = (problem: string): never => {
     throw new NodeStartError(problem + ALLOW_MORE_TIME);
   };
+  let findLeader: ((nodes: readonly RunningNode[]) => Promise<string | null>) | null;
+  if (leader === undefined)
+    findLeader = isLeaderFoundByWrites(database) ? findWriter.bind(null, { database, cwd, boundary }) : null;
+  else
+    findLeader = async () =>
+      typeof leader === "string" ? leader : runForeignCode(ignoreLaterErrors, () => leader(addresses()));
+
   return {
     launch: (spec, earlier) => {
       const node = { ...complete(spec), isRestart: earlier !== null };
@@ -139,13 +146,7 @@ export function createExternalProgram({
     framing: null,
     openHardware: (spec, options) =>
       openExternalHardware({ ...options, spec, config, faultKinds, dir, seed, keyPrefix }),
-    leader:
-      leader === undefined
-        ? isLeaderFoundByWrites(database)
-          ? findWriter.bind(null, { database, cwd, boundary })
-          : null
-        : async () =>
-            typeof leader === "string" ? leader : runForeignCode(ignoreLaterErrors, () => leader(addresses())),
+    leader: findLeader,
     ...(formed === undefined
       ? {}
       : { isFormed: () => answersTrue(() => formed(addresses()), FORMED_REQUEST_TIMEOUT_MS) }),

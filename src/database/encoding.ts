@@ -63,7 +63,10 @@ export class Encoding {
     const [first = n] = sent.values();
     // Some values stay small, so that a long one is also replaced by a short one. If 0 is taken, the first number is free.
     const isSmall = shape.value === undefined || n % 4 === 3 || n > first + SHAPED_MAX;
-    const other = isSmall ? (n === shape.first ? first : n) : shape.value(n);
+    let other: Json;
+    if (isSmall) other = n === shape.first ? first : n;
+    else other = shape.value(n);
+
     const value = this.#avoidZero(n === first ? (shape.first ?? other) : other);
     sent.set(formatText(value), n);
     return value;
@@ -79,7 +82,8 @@ export class Encoding {
   /** Zero is the only shape that is also a plain number. Its own inverse. */
   #avoidZero(value: Json): Json {
     if (this.#shapes.length === 0 || this.#shapes.includes("zero")) return value;
-    return value === 0 ? INSTEAD_OF_ZERO : value === INSTEAD_OF_ZERO ? 0 : value;
+    if (value === 0) return INSTEAD_OF_ZERO;
+    return value === INSTEAD_OF_ZERO ? 0 : value;
   }
 
   #find(key: string): ShapedKey | null {

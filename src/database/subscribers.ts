@@ -86,7 +86,10 @@ class Subscriber {
   async collect(request: WatchRequest): Promise<Completion> {
     if (request.reconnect === true) this.disconnect();
     const node = this.nodeFor();
-    const state = this.#stream !== null ? "open" : this.#token === null ? "new" : "resumed";
+    let state: "open" | "new" | "resumed" = "resumed";
+    if (this.#stream !== null) state = "open";
+    else if (this.#token === null) state = "new";
+
     try {
       const { changes, token, end } = this.#stream ?? (await this.#connect(node));
       if (end !== null && changes.length === 0) throw end.error;

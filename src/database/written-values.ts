@@ -66,10 +66,12 @@ export function decodeValues<Client extends DatabaseClient>(values: WrittenValue
       return mapList(await client.transact!(steps, options), (result, i) => {
         if (!isArray(result) || result.length !== 3) return result;
         const [restore, found] = [(one: Json) => values.restore(String(steps[i]?.[1]), one), result[2]!];
-        return result.with(
-          2,
-          result[0] === "scan" ? restoreAll(found) : isArray(found) ? found.map(restore) : restore(found),
-        );
+        let restored: Json;
+        if (result[0] === "scan") restored = restoreAll(found);
+        else if (isArray(found)) restored = found.map(restore);
+        else restored = restore(found);
+
+        return result.with(2, restored);
       });
     },
     appendToLog(name, message, options) {

@@ -56,6 +56,11 @@ function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
   const leadership = modeOf(protocol).leadership(protocol);
   const startCounts = new Map<string, number>();
   let httpPorts: readonly number[] = [];
+  let findLeader: ((nodes: readonly (Address & { readonly name: string })[]) => Promise<string | null>) | null;
+  if (leadership === "none") findLeader = null;
+  else if (leadership === "elected") findLeader = findElectedLeader;
+  else findLeader = () => Promise.resolve(leadership.always);
+
   return {
     launch(spec) {
       const previousStarts = startCounts.get(spec.name) ?? 0;
@@ -101,12 +106,7 @@ function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
     // One JSON value per line. The first line identifies the peer, and must not be lost.
     framing: { by: "lines", spared: 1 },
     unixSockets: HAS_ABSTRACT_SOCKETS,
-    leader:
-      leadership === "none"
-        ? null
-        : leadership === "elected"
-          ? findElectedLeader
-          : () => Promise.resolve(leadership.always),
+    leader: findLeader,
     administer: (listNodes) =>
       createAdminActions(createAdminClient(listNodes), {
         members: modeOf(protocol).supportsMembershipChange?.(protocol, nodes.length) === true,

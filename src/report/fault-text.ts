@@ -27,10 +27,14 @@ export function describeRecordedFault(kind: string, record: Json): string {
   if (!isObject(record)) return describeRecord(record);
   const { nothing, leader, skipped, after, ...rest } = record;
   const fault = readRecordedFault(kind, rest);
+  let trigger: string[] = [];
+  if (after === "write") trigger = ["right after an acknowledged write"];
+  else if (after === "election") trigger = ["after an election"];
+
   const parts = [
     ...(typeof nothing === "string" ? [`not injected: ${nothing}`] : []),
     fault === null ? describeRecord(rest) : describeFault(fault),
-    ...(after === "write" ? ["right after an acknowledged write"] : after === "election" ? ["after an election"] : []),
+    ...trigger,
     ...(typeof leader === "string" ? [`${leader} was the leader`] : []),
     ...(isNames(skipped) ? [`skipped: ${skipped.join("; ")}`] : []),
   ];

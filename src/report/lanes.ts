@@ -69,8 +69,10 @@ function listStates(fault: RecordedFault, nodes: readonly string[]): readonly (r
       : nodes.filter((node) => countReached(node) < nodes.length).map((node) => [node, "links cut"]);
   }
   const kind = FAULT_KINDS.find((one) => one === fault.kind);
-  const halts =
-    kind === "pause" ? "paused" : kind !== undefined && definitionOf(kind).stopsNodes === true ? "down" : null;
+  let halts: "paused" | "down" | null = null;
+  if (kind === "pause") halts = "paused";
+  else if (kind !== undefined && definitionOf(kind).stopsNodes === true) halts = "down";
+
   if (halts === null || !isEffective(fault)) return [];
   // Such a fault stops and starts its nodes at times that are not recorded.
   const isRepeated = isObject(fault.done) && "downMs" in fault.done;

@@ -182,8 +182,10 @@ const isHello = (text: string): boolean => text.startsWith('{"peer":');
 const mentions = (text: string, key: string): boolean => text.includes(JSON.stringify(key));
 
 /** Values that identify an operation: written or read. */
-const valuesOf = ({ f, value: own }: ShownOperation): readonly Json[] =>
-  f === "cas" && Array.isArray(own) ? own.slice(1) : own === null ? [] : [own];
+const valuesOf = ({ f, value: own }: ShownOperation): readonly Json[] => {
+  if (f === "cas" && Array.isArray(own)) return own.slice(1);
+  return own === null ? [] : [own];
+};
 
 const holds = (text: string, wanted: Json): boolean => {
   const message = objectIn(text);
@@ -242,7 +244,12 @@ const formatCarriedValue = (message: JsonObject, key: string | null): string => 
   if (found === undefined) return "";
   // The last element distinguishes the versions of a long list.
   const last = Array.isArray(found) && found.length > LIST_MAX ? (found as readonly Json[]).at(-1) : undefined;
-  return ` ${found === null ? "nothing" : last === undefined ? formatJson(found, 14) : `[…,${formatJson(last, 9)}]`}`;
+  let shownValue: string;
+  if (found === null) shownValue = "nothing";
+  else if (last === undefined) shownValue = formatJson(found, 14);
+  else shownValue = `[…,${formatJson(last, 9)}]`;
+
+  return ` ${shownValue}`;
 };
 
 /** The part of a message about several keys that concerns this key. If there are several: the last one. */

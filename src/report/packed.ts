@@ -243,7 +243,12 @@ const unzigzag = (n: number): number => (n % 2 === 1 ? -(n + 1) / 2 : n / 2);
 const planesOf = (column: Uint32Array): Uint8Array => {
   let all = 0;
   for (const n of column) all |= n;
-  const width = all >>> 24 !== 0 ? 4 : all >>> 16 !== 0 ? 3 : all >>> 8 !== 0 ? 2 : all === 0 ? 0 : 1;
+  let width = 1;
+  if (all >>> 24 !== 0) width = 4;
+  else if (all >>> 16 !== 0) width = 3;
+  else if (all >>> 8 !== 0) width = 2;
+  else if (all === 0) width = 0;
+
   const bytes = new Uint8Array(width * column.length);
   for (let plane = 0; plane < width; plane++)
     for (let i = 0; i < column.length; i++) bytes[plane * column.length + i] = (column[i] ?? 0) >>> (8 * plane);

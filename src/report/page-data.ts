@@ -9,7 +9,7 @@ import type { PerformanceDetails } from "../../checker/run/performance-details.j
 import { describeAvailability } from "../../checker/run/performance-text.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { finishSentence } from "../../checker/sentence.js";
-import type { Verdict } from "../../checker/verdict.js";
+import { type Verdict, toValidity } from "../../checker/verdict.js";
 import type { FaultKind } from "../../nemesis/fault.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig } from "../core/test-spec.js";
@@ -99,14 +99,15 @@ const COMMON_FAULTS = ["partition", "kill", "pause", "clock", "disk"] as const s
 const describeName = (config: RunConfig): string => {
   const { nodes, nemesis, seed, database } = config;
   const { bug } = database.settings;
+  let faultSummary: string;
+  if (nemesis.faults.length === 0) faultSummary = "no faults";
+  else if (nemesis.faults.length > 4) faultSummary = `${nemesis.faults.length} kinds of faults`;
+  else faultSummary = nemesis.faults.join(", ");
+
   return [
     `${config.workload.name} on ${database.name}`,
     formatCount(nodes.length, "node"),
-    nemesis.faults.length === 0
-      ? "no faults"
-      : nemesis.faults.length > 4
-        ? `${nemesis.faults.length} kinds of faults`
-        : nemesis.faults.join(", "),
+    faultSummary,
     ...(bug === undefined ? [] : [`planted bug ${bug}`]),
     `seed ${seed}`,
   ].join(" · ");
@@ -153,12 +154,16 @@ const describeMessages = (
     ({ message: { sent, arrived, from, to }, of, label }) => {
       const client = of === null ? "clients" : `client ${of.process}`;
       const late = arrived === null ? 0 : (arrived - sent) / 1e6;
+      let delivery = "";
+      if (arrived === null) delivery = "never arrived";
+      else if (late > DELAYED_MS) delivery = `arrived ${formatDuration(late)} later`;
+
       return {
         sent,
         from: from === "clients" ? client : from,
         to: to === "clients" ? client : to,
         label,
-        delivery: arrived === null ? "never arrived" : late > DELAYED_MS ? `arrived ${formatDuration(late)} later` : "",
+        delivery,
       };
     },
   );
@@ -246,16 +251,11 @@ const describeCheck = (
       : (CHECK_NAMES[checker] ?? capitalize(checker));
   const agreed = details.converges?.timeToAgreeMs ?? null;
   const isUnmeasured = checker === "converges" && details.converges?.replicas.length === 0;
-  const result =
-    status === "unknown"
-      ? isUnmeasured
-        ? "not measured"
-        : "inconclusive"
-      : checker === "converges" && agreed !== null && status === "valid"
-        ? `in ${formatDuration(agreed)}`
-        : status === "invalid"
-          ? "violated"
-          : "holds";
+  let result = "holds";
+  if (status === "unknown") result = isUnmeasured ? "not measured" : "inconclusive";
+  else if (checker === "converges" && agreed !== null && status === "valid") result = `in ${formatDuration(agreed)}`;
+  else if (status === "invalid") result = "violated";
+
   const effective = faults.filter(({ isEffective }) => isEffective === true).length;
   const isEffectKnown = faults.some(({ isEffective }) => isEffective !== null);
   return {
@@ -279,7 +279,10 @@ const describeLevels = ({ isolation }: CheckerDetails): Payload["levels"] => {
     .map((level) => {
       const isRefuted = ISOLATION_LEVELS.some((weaker) => refuted.has(weaker.name) && implies(level, weaker));
       const holds = !isolation.decided || held.some((stronger) => implies(stronger, level));
-      return { name: capitalize(levelName(level.name)), status: isRefuted ? "invalid" : holds ? "valid" : "unknown" };
+      return {
+        name: capitalize(levelName(level.name)),
+        status: toValidity({ isViolated: isRefuted, isUndecided: !holds }),
+      };
     });
 };
 

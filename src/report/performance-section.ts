@@ -120,12 +120,10 @@ const listPlace = (kind: string, { name, longestOutageMs, availability, latency 
 /** A row for each trial, with a column for each node. */
 function renderTrials(kind: string, { trials, nodes }: KindFigures): Html {
   const names = nodes.slice(0, NODES_MAX).map(({ name }) => name);
-  const format = (service: Service | undefined): string =>
-    service === undefined || service.longestOutageMs === null
-      ? "not asked"
-      : service.longestOutageMs === 0
-        ? "none"
-        : formatDuration(service.longestOutageMs);
+  const format = (service: Service | undefined): string => {
+    if (service === undefined || service.longestOutageMs === null) return "not asked";
+    return service.longestOutageMs === 0 ? "none" : formatDuration(service.longestOutageMs);
+  };
   return renderTable(
     `${kind} by trial: longest outage`,
     ["Database", ...names.map((name) => truncate(name, 20))],

@@ -29,14 +29,12 @@ export const drawViolation = (
   if (picture.kind === "log")
     return html`<pre class="log-end" tabindex="0">${picture.lines.join("\n") || "(no output)"}</pre>`;
   const order = picture.kind === "intervals" ? picture.order : undefined;
-  const drawn =
-    picture.kind === "path"
-      ? drawPath(picture, { violation, faults, width })
-      : picture.kind === "intervals"
-        ? drawIntervals(picture, violation, width)
-        : picture.kind === "transactions"
-          ? drawTransactions(picture, width)
-          : drawReplicas(picture, width);
+  let drawn: Drawing;
+  if (picture.kind === "path") drawn = drawPath(picture, { violation, faults, width });
+  else if (picture.kind === "intervals") drawn = drawIntervals(picture, violation, width);
+  else if (picture.kind === "transactions") drawn = drawTransactions(picture, width);
+  else drawn = drawReplicas(picture, width);
+
   const alternative = `${sentenceText(violation.what)} ${sentenceText(violation.why)}`;
   return html`<svg role="img" aria-label="${alternative}" width="${width}" height="${drawn.height}" viewBox="0 0 ${width} ${drawn.height}">${DEFINITIONS}${drawn.content}</svg>${order === undefined ? null : renderOrder(order)}`;
 };
@@ -110,7 +108,11 @@ const drawPath = (
   const middle = (writer + 20 + reader) / 2;
   const cut = fault === undefined ? 0 : cutStart(fault, { source, write, left, x0, x1, bars });
   const held = confirmed - 8;
-  const faultName = fault === undefined ? "" : small ? fault.id : `${fault.kind} ${fault.id}`;
+  let faultName: string;
+  if (fault === undefined) faultName = "";
+  else if (small) faultName = fault.id;
+  else faultName = `${fault.kind} ${fault.id}`;
+
   // The name must not hide the mark of the held message.
   const faultLeft = cut + faultName.length * CHARACTER + 30 > held ? held + 12 : cut + 4;
   const late =
@@ -238,7 +240,11 @@ const drawIntervals = (
             ? op.invoked === violation.observed?.operation || (violation.observed === null && op === operations.at(-1))
             : rejected.includes(op);
         const isRead = op.f === "read" || op.f === "dequeue" || op.f === "drain";
-        const kind = op.type === "fail" ? "failed" : isBad ? "bad" : isRead ? "read" : "write";
+        let kind: "read" | "write" | "failed" | "bad" = "write";
+        if (op.type === "fail") kind = "failed";
+        else if (isBad) kind = "bad";
+        else if (isRead) kind = "read";
+
         const words = describeWithin(op, end - x - 6);
         const under = [op.node === null ? "" : truncate(op.node, 12), op.type === "info" ? "outcome unknown" : ""];
         return [
@@ -321,7 +327,8 @@ const drawTransactions = (
   const small = width < SMALL;
   const left = small ? 0 : 116;
   const transactions = all.slice(0, TRANSACTIONS_MAX);
-  const row = transactions.length > 3 ? 68 : small ? 112 : 100;
+  const roomyRow = small ? 112 : 100;
+  const row = transactions.length > 3 ? 68 : roomyRow;
   const top = small ? 18 : 6;
   const at = spread(
     transactions.flatMap(({ invoked, completed }) => [invoked ?? -1, completed ?? Number.MAX_SAFE_INTEGER]),
@@ -346,7 +353,8 @@ const drawTransactions = (
         const [f, key, value] = txn.value[position]!;
         const place = { x: x + 4 + j * cell, y: y + 5 };
         cells.set(`${txn.name} ${position}`, { x: place.x + cell / 2, y: y + 21 });
-        const kind = involved.includes(position) ? (isReadStep(f) ? "bad" : "write") : "failed";
+        const involvedKind = isReadStep(f) ? "bad" : "write";
+        const kind = involved.includes(position) ? involvedKind : "failed";
         const words = formatMicroOperation(f, key, value, Math.floor((cell - 12) / CHARACTER));
         return bar({
           ...place,
@@ -428,12 +436,11 @@ const formatMicroOperation = (f: string, key: Json, value: Json, room: number): 
     return long.length <= room ? long : `${f} → ${found}`;
   }
   if (f !== "r") {
-    const long =
-      f === "append"
-        ? `append ${show(value)} to ${name}`
-        : f === "w"
-          ? `write ${show(value)} to ${name}`
-          : `${f} ${name} ${show(value)}`;
+    let long: string;
+    if (f === "append") long = `append ${show(value)} to ${name}`;
+    else if (f === "w") long = `write ${show(value)} to ${name}`;
+    else long = `${f} ${name} ${show(value)}`;
+
     return long.length <= room ? long : `${name} ${f === "w" ? "=" : "+"} ${show(value)}`;
   }
   // The last elements distinguish the versions of a list.

@@ -132,7 +132,11 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
     for (const op of operations) {
       const at: Sentence =
         op.node === null ? [] : [op.f === "read" ? " from " : " on ", { kind: "node", id: op.node, text: op.node }];
-      const outcome = op.type === "ok" ? "" : op.type === "fail" ? " It fails." : " Its outcome is unknown.";
+      let outcome: string;
+      if (op.type === "ok") outcome = "";
+      else if (op.type === "fail") outcome = " It fails.";
+      else outcome = " Its outcome is unknown.";
+
       steps.push({
         time: op.start,
         event: op.invoked,
@@ -152,14 +156,17 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
           event: invoked ?? 0,
           sentence: [client(process), ` begins ${name}: ${formatList(work)}.`],
         });
-      if (completedTime !== null)
+      if (completedTime !== null) {
+        let ending = "ends with an unknown outcome";
+        if (type === "ok") ending = "commits";
+        else if (type === "fail") ending = "aborts";
+
         steps.push({
           time: completedTime,
           event: completed ?? 0,
-          sentence: [
-            `${name} ${type === "ok" ? "commits" : type === "fail" ? "aborts" : "ends with an unknown outcome"}.`,
-          ],
+          sentence: [`${name} ${ending}.`],
         });
+      }
     }
   const { delivery } = violation;
   const fault = faults.find(({ id }) => id === delivery?.fault?.id);

@@ -471,13 +471,12 @@ function listReplicas(values: NonNullable<CheckerDetails["converges"]>["finalSta
   // Long lists differ only after a common beginning, which would hide the difference.
   const same = (whole[0] ?? "").split("").findIndex((unit, i) => whole.some((text) => text[i] !== unit));
   const from = same < COMMON_MAX ? 0 : (whole[0] ?? "").lastIndexOf(",", same - 1) + 1;
-  const texts = Object.values(values).map((held, i) =>
-    held === null
-      ? "nothing"
-      : from > 0
-        ? `…${truncate(whole[i]!.slice(from), 24)}`
-        : held.map((one) => truncate(one === null ? "nil" : JSON.stringify(one), 24)).join(", "),
-  );
+  const texts = Object.values(values).map((held, i) => {
+    if (held === null) return "nothing";
+    return from > 0
+      ? `…${truncate(whole[i]!.slice(from), 24)}`
+      : held.map((one) => truncate(one === null ? "nil" : JSON.stringify(one), 24)).join(", ");
+  });
   const counts = countEach(texts);
   const most = Math.max(...counts.values());
   return Object.keys(values).map((node, i) => {
@@ -494,7 +493,10 @@ function describeValues(replicas: Replicas): Sentence {
     .sort(([, a], [, b]) => a.length - b.length)
     .flatMap(([value, names], i) => [
       i === 0 ? "" : "; ",
-      ...names.flatMap((name, j) => [j === 0 ? "" : j === names.length - 1 ? " and " : ", ", nodePhrase(name)]),
+      ...names.flatMap((name, j) => {
+        const separator = j === names.length - 1 ? " and " : ", ";
+        return [j === 0 ? "" : separator, nodePhrase(name)];
+      }),
       ` ${names.length === 1 ? "has" : "have"} ${value}`,
     ]);
 }
@@ -530,13 +532,12 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
     (one) => one.status === "invalid" && sameJson(one.witness, witness) && one.by === null,
   );
   const because = checker === "consistency" && model !== undefined ? model.because : verdict.because;
-  const pattern =
-    findPattern(checker) ??
-    (checker === "consistency"
-      ? `not ${nameViolatedProperty(verdict).split(", ")[0]}`
-      : verdict.role === "limit"
-        ? `the limit "${checker}" was missed`
-        : `the check "${checker}" failed`);
+  let generalPattern: string;
+  if (checker === "consistency") generalPattern = `not ${nameViolatedProperty(verdict).split(", ")[0]}`;
+  else if (verdict.role === "limit") generalPattern = `the limit "${checker}" was missed`;
+  else generalPattern = `the check "${checker}" failed`;
+
+  const pattern = findPattern(checker) ?? generalPattern;
   const show = (): Example => ({
     ...drawOperations(finishSentence([because]), shown.map(toShownOperation), found.length - shown.length),
     ...(checker === "recovered" && showExitInRecovery(history)),
@@ -551,8 +552,10 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
   const changedAt = shown[0]?.invoked ?? (record?.trials[0]?.from ?? 0) + 1;
   const broken = verdict.heldForTrials === undefined ? undefined : record?.trials[verdict.heldForTrials];
   const brokenAt = broken === undefined ? null : Math.min(broken.to, history.events) - 1;
-  const at =
-    checker === "recovered" ? (record?.unrecovered?.index ?? null) : checker === "intact" ? changedAt : brokenAt;
+  let at: number | null = brokenAt;
+  if (checker === "recovered") at = record?.unrecovered?.index ?? null;
+  else if (checker === "intact") at = changedAt;
+
   const isBeforeRun = checker === "robust" || (checker === "intact" && (record?.changed ?? []).length > 0);
   const to = isBeforeRun ? 0 : (at ?? history.events);
   const scene = isLocated ? locate(shown) : { ...locate([]), from: broken?.from ?? 0, to, at };

@@ -125,7 +125,8 @@ export function joinTables(all: readonly (TrialTable | null)[]): TrialTable | nu
 function describeCast({ cast }: RecordedTrial): readonly string[] {
   if (cast === undefined) return [];
   const { node, role, isConfirmed } = cast;
-  return [!isConfirmed ? "no leader was found" : role === undefined ? node : `${role} ${node}`];
+  const nodeWithRole = role === undefined ? node : `${role} ${node}`;
+  return [!isConfirmed ? "no leader was found" : nodeWithRole];
 }
 
 const countLosses = (count: number): Cell => ({ text: `${formatNumber(count)} lost`, status: "invalid" });

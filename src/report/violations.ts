@@ -275,10 +275,15 @@ function describeDefect({ symptom, effects }: Defect, context: Context): Illustr
 }
 
 /** Lower is easier to follow: a message shows the cause, one fault is to blame, and a write precedes the one that was missed. */
-const rateExample = ({ delivery, causes, miss }: Placed & { readonly delivery: Delivery | null }): number =>
-  (miss?.source?.f === "read" || miss?.source?.type === "info" ? 8 : 0) +
-  (delivery === null ? 4 : delivery.fault === null ? 2 : 0) +
-  (causes.length === 1 ? 0 : 1);
+const rateExample = ({ delivery, causes, miss }: Placed & { readonly delivery: Delivery | null }): number => {
+  let deliveryRank = 0;
+  if (delivery === null) deliveryRank = 4;
+  else if (delivery.fault === null) deliveryRank = 2;
+
+  return (
+    (miss?.source?.f === "read" || miss?.source?.type === "info" ? 8 : 0) + deliveryRank + (causes.length === 1 ? 0 : 1)
+  );
+};
 
 function describeCount(symptom: Symptom, isOfDeletes: boolean): string {
   const { isComplete, total, unit } = symptom;

@@ -114,6 +114,7 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
           unpromised: expected === null ? run.config.unpromised : undefined,
           availability: run.config.database.availability,
         };
+  const registerCheckers = isBrief(flags) ? IN_SUMMARY : undefined;
   const { history, verdict, notes } = checkHistory(read, {
     ...ofRun,
     ...selection,
@@ -129,7 +130,7 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
     ...(flags.allowVacuous === true ? { allowVacuous: true } : {}),
     ...(options.availability === undefined ? {} : { availability: options.availability }),
     // The other checkers assume registers.
-    informational: typeof search.model === "object" ? [] : isBrief(flags) ? IN_SUMMARY : undefined,
+    informational: typeof search.model === "object" ? [] : registerCheckers,
     // The summary shows them only for a run.
     statistics: run !== null || flags.verbose === true || flags.json === true,
   });

@@ -91,7 +91,10 @@ export function parseCheckSubject(
 ): CheckSubject {
   const before = problems.length;
   const recorded = config?.workload.check ?? undefined;
-  const own = recorded === undefined ? detected : checkerForWorkload(recorded.name) === null ? null : recorded;
+  let own = recorded ?? null;
+  if (recorded === undefined) own = detected;
+  else if (checkerForWorkload(recorded.name) === null) own = null;
+
   const name = CHECKABLE_NAMES.find((one) => one === flags.workload) ?? own?.name ?? recorded?.name ?? "register";
   if (flags.workload !== undefined && name !== flags.workload) {
     problems.push(invalidValue("--workload", flags.workload, `expected one of ${CHECKABLE_NAMES.join(", ")}`));

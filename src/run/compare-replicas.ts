@@ -72,8 +72,14 @@ export async function compareReplicas(
   );
   if (signal.aborted) return false;
   const isLoss = comparison.isReplicating && comparison.differing.length === 0;
-  const givenUp = !isWorthWaiting() && !isLoss ? "abandoned" : comparison.hasProbed ? "stalled" : "not-replicating";
-  const outcome = isEndless ? "changing" : isDone ? "agreed" : givenUp;
+  let givenUp: "abandoned" | "stalled" | "not-replicating" = "not-replicating";
+  if (!isWorthWaiting() && !isLoss) givenUp = "abandoned";
+  else if (comparison.hasProbed) givenUp = "stalled";
+
+  let outcome: "abandoned" | "stalled" | "not-replicating" | "changing" | "agreed" = givenUp;
+  if (isEndless) outcome = "changing";
+  else if (isDone) outcome = "agreed";
+
   if (outcome !== "agreed") checkDisk(run);
   const shortfall = comparison.takeShortfall(outcome);
   history.record("replicas", {

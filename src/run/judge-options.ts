@@ -19,6 +19,7 @@ export function createJudgeOptions(
   { allowVacuous, stepsMax, informational, checkers = [] }: CheckOptions,
 ): JudgeOptions {
   const { workload, claims, limits = [] } = config;
+  const usualCheckers = limits.length === 0 ? informational : undefined;
   return {
     workload: workload.check ?? undefined,
     claims,
@@ -31,7 +32,7 @@ export function createJudgeOptions(
     ...requiredModels(config),
     stepsMax,
     // The built-in checkers know nothing about the workload of a user. Limits are measured by checkers that nothing claims.
-    informational: workload.check === null ? ["statistics"] : limits.length === 0 ? informational : undefined,
+    informational: workload.check === null ? ["statistics"] : usualCheckers,
   };
 }
 

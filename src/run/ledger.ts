@@ -214,7 +214,10 @@ export class Ledger {
   #findAccount([f, key]: MicroOp): Account | null {
     const Kind = ACCOUNTS[f]!;
     const known = this.#accounts.get(key);
-    const account = known === undefined ? new Kind() : known instanceof Kind ? known : null;
+    let account: Account | null = null;
+    if (known === undefined) account = new Kind();
+    else if (known instanceof Kind) account = known;
+
     this.#accounts.set(key, account);
     return account;
   }

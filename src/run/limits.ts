@@ -6,7 +6,7 @@ import type { ConvergenceDetails } from "../../checker/run/convergence-details.j
 import { OPERATION_KINDS, type OperationKind } from "../../checker/run/performance-details.js";
 import { measurePerformance, selectOperations } from "../../checker/run/performance.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
-import { findDetails } from "../../checker/verdict.js";
+import { findDetails, toValidity } from "../../checker/verdict.js";
 import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
 import { formatNumber, formatDuration, formatPercent, formatRate } from "../report/chart/format.js";
 
@@ -30,7 +30,7 @@ export function createLimitChecker(text: string): Checker {
     name: limit.text,
     check(history, found) {
       const { holds, value, explanation } = measureLimit(limit, history, found);
-      const status = holds === null ? "unknown" : holds ? "valid" : "invalid";
+      const status = toValidity({ isViolated: holds === false, isUndecided: holds === null });
       return {
         status,
         role: "limit",
@@ -134,7 +134,8 @@ function measureKind(
   if (selection === null) return null;
   const { span, faults } = measurePerformance(history);
   if (span === null) return undecided("the history has no times");
-  const noPeriod = `there was no ${during === "calm" ? "time outside faults" : during === "faults" ? "fault" : (during ?? "fault")}`;
+  const faultName = during === "faults" ? "fault" : (during ?? "fault");
+  const noPeriod = `there was no ${during === "calm" ? "time outside faults" : faultName}`;
   const notMeasured = `${describeMetric(limit)} was not measured`;
   if (metric === "recovery") {
     const impacts = faults
@@ -179,7 +180,11 @@ function measureKind(
 
 function describeMetric({ metric, f, during }: Limit): string {
   const of = f === null ? "" : ` of ${f}`;
-  const when = during === null ? "" : during === "calm" ? " outside faults" : ` during ${during}`;
+  let when: string;
+  if (during === null) when = "";
+  else if (during === "calm") when = " outside faults";
+  else when = ` during ${during}`;
+
   return metric === "converges within" ? "time until the replicas agreed" : `${metric}${of}${when}`;
 }
 

@@ -43,7 +43,10 @@ export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replica
   const answers = await Promise.all(others.map(async (node) => prober?.send("read", node, "direct", PROBE_PREFIX)));
   const addsClaim = answers.some((answer) => answer?.type === "ok");
   const ofClients = clients.serving === "leader" ? [THE_LEADER] : homes;
-  const nodes = canDump ? test.nodes : isClaimed || addsClaim ? readable : ofClients;
+  let nodes: readonly string[] = ofClients;
+  if (canDump) nodes = test.nodes;
+  else if (isClaimed || addsClaim) nodes = readable;
+
   const readers = nodes.map((node) => new StateReader(run, node, canDump ? dump : undefined));
   return {
     source: canDump ? "dump" : "reads",

@@ -22,7 +22,9 @@ export async function runStep(run: Run, step: Step, endEarly: AbortSignal): Prom
   const startMs = time.nowMs();
   const effective: string[] = [];
   let beganNs = null as number | null;
-  let writesLeft = until === undefined || asksLeader ? Infinity : typeof until === "string" ? FAILOVER_WRITES : until;
+  let writesLeft = Infinity;
+  if (until !== undefined && !asksLeader) writesLeft = typeof until === "string" ? FAILOVER_WRITES : until;
+
   // Once the node is back, a write that succeeds shows no failover.
   const countsUntilMs =
     typeof until === "string" ? startMs + Math.max(...faults.map((one) => one.atMs + one.forMs)) : Infinity;

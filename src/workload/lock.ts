@@ -45,12 +45,10 @@ export const lock = defineWorkload("lock", {
     ),
     fencing: option("off: holders rely on the lock until they release it, which no lease can promise", ON_OFF),
   },
-  fitTo: (methods) =>
-    methods.includes("withLock")
-      ? { renewal: "automatic" as const }
-      : methods.includes("renewLock")
-        ? { renewal: "manual" as const }
-        : {},
+  fitTo: (methods) => {
+    if (methods.includes("withLock")) return { renewal: "automatic" as const };
+    return methods.includes("renewLock") ? { renewal: "manual" as const } : {};
+  },
   create({ lease: leaseMs, fencing = true, renewal = "off" }) {
     const isAutomatic = renewal === "automatic";
     const request = { leaseMs, fencing, ...(isAutomatic && { renewal }) };
@@ -109,8 +107,12 @@ function planTurn(
     const release = { f: "release", key, value: { owner } };
     if (last.done.type === "ok") {
       // A lock that came late may have run out, which shows only if its holder stays for a while.
-      const [least, most] =
-        key === KEPT && thread === 0 ? [5, 20] : key === KEPT || last.tookMs > leaseMs / 2 ? [1, 3] : [0, 0.05];
+      let range: [number, number];
+      if (key === KEPT && thread === 0) range = [5, 20];
+      else if (key === KEPT || last.tookMs > leaseMs / 2) range = [1, 3];
+      else range = [0, 0.05];
+
+      const [least, most] = range;
       const leftMs = f === "acquire" ? leaseMs * (least + (most - least) * random("work")) : last.memory;
       const afterMs = Math.min(leftMs, leaseMs / CHECKS);
       if (isAutomatic)
@@ -135,7 +137,11 @@ export function planLease(
 ): (Omit<Turn<number>, "op"> & { readonly isLast: boolean }) | null {
   const isLast = !renews || leftMs <= leaseMs / 3;
   if (isLast && random("abandon") < ABANDON_SHARE) return null;
-  const afterMs = random("late") < LATE_SHARE ? leaseMs * (1 + random("by") / 2) : isLast ? leftMs : leaseMs / 3;
+  let afterMs: number;
+  if (random("late") < LATE_SHARE) afterMs = leaseMs * (1 + random("by") / 2);
+  else if (isLast) afterMs = leftMs;
+  else afterMs = leaseMs / 3;
+
   return { afterMs, isLast, memory: Math.max(0, leftMs - afterMs) };
 }
 

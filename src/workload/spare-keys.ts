@@ -71,7 +71,10 @@ function chooseOperation(
   { f, process }: Invocation,
 ): Pick<Invocation, "f" | "key" | "value"> | undefined {
   const isTroubled = troubled.includes(process % concurrency);
-  const wanted: Stage = f === "read" ? "read" : isTroubled ? "change" : "overwrite";
+  let wanted: Stage = "overwrite";
+  if (f === "read") wanted = "read";
+  else if (isTroubled) wanted = "change";
+
   const key = keys.find(({ stage, isOpen }) => stage === wanted && !isOpen)?.key;
   if (key !== undefined) {
     if (wanted === "read") return { f, key, value: null };

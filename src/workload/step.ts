@@ -19,12 +19,16 @@ export function wrapStep(step: GeneratorStep, wrap: (next: Generator) => Generat
 }
 
 /** A pending step. `next` is needed only when the generator changed. */
-export const pendingUntil = (until: number | null, next?: Generator): GeneratorStep =>
-  next === undefined ? (until === null ? PENDING_STEP : { kind: "pending", until }) : { kind: "pending", until, next };
+export const pendingUntil = (until: number | null, next?: Generator): GeneratorStep => {
+  if (next === undefined) return until === null ? PENDING_STEP : { kind: "pending", until };
+  return { kind: "pending", until, next };
+};
 
 /** The earlier of two times, ns; null means never. */
-export const earlierTime = (a: number | null, b: number | null): number | null =>
-  a === null ? b : b === null ? a : Math.min(a, b);
+export const earlierTime = (a: number | null, b: number | null): number | null => {
+  if (a === null) return b;
+  return b === null ? a : Math.min(a, b);
+};
 
 /** The threads that a context allows, ascending. */
 export const threadsOf = (context: GeneratorContext): readonly number[] =>

@@ -103,9 +103,10 @@ export interface WriteSummary {
   readonly unknown: number;
 }
 
-export const listMethods = ({ methods, operations, mapping }: Workload): readonly string[] =>
-  methods ??
-  (operations === undefined ? (mapping === undefined ? ["read", "write"] : ["transact"]) : Object.keys(operations));
+export const listMethods = ({ methods, operations, mapping }: Workload): readonly string[] => {
+  const builtInMethods = mapping === undefined ? ["read", "write"] : ["transact"];
+  return methods ?? (operations === undefined ? builtInMethods : Object.keys(operations));
+};
 
 const KEY_PROBE: Probe = {
   write: (key) => ({ f: "write", key, value: 1 }),

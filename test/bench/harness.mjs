@@ -86,11 +86,8 @@ async function runHarness(cluster, concurrency, dir, round) {
   const recordLatencies = (generator) => ({
     next(context) {
       const step = generator.next(context);
-      return step.kind === "op"
-        ? { ...step, next: recordLatencies(step.next) }
-        : step.kind === "pending" && step.next
-          ? { ...step, next: recordLatencies(step.next) }
-          : step;
+      if (step.kind === "op") return { ...step, next: recordLatencies(step.next) };
+      return step.kind === "pending" && step.next ? { ...step, next: recordLatencies(step.next) } : step;
     },
     update(event) {
       if (event.type === "invoke") startTimes.set(event.process, event.time);

@@ -40,7 +40,8 @@ function main() {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-bench-"));
   try {
     const sizes = full || mode === undefined ? [] : [mode, ...rest].map(Number);
-    growth(dir, sizes.length > 0 ? sizes : full ? [1e4, 1e5, 1e6, 1e7] : [1e4, 1e5, 1e6]);
+    const usualSizes = full ? [1e4, 1e5, 1e6, 1e7] : [1e4, 1e5, 1e6];
+    growth(dir, sizes.length > 0 ? sizes : usualSizes);
     if (sizes.length > 0) return;
     if (existsSync(corpus)) {
       logs();
@@ -262,8 +263,14 @@ function generate(file, operations) {
     if (op === null) {
       if (begun === operations) continue;
       const key = Math.floor(draw() * keys);
-      const f = draw() < 0.5 ? "read" : draw() < 0.5 ? "write" : "cas";
-      const argument = f === "read" ? null : f === "write" ? ++value : [held[key], ++value];
+      let f = "read";
+      if (draw() >= 0.5) f = draw() < 0.5 ? "write" : "cas";
+
+      let argument;
+      if (f === "read") argument = null;
+      else if (f === "write") argument = ++value;
+      else argument = [held[key], ++value];
+
       running[slot] = { f, key, argument, result: undefined };
       write(slot, "invoke", running[slot], argument);
       begun++;

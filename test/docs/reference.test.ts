@@ -69,7 +69,8 @@ function formatSettings(owners: readonly (readonly [string, Options])[], prefix 
   for (const [owner, settings] of owners)
     for (const [name, schema] of Object.entries(settings)) {
       const { placeholder, default: usual } = readMeta(schema);
-      const shown = typeof usual === "boolean" ? (usual ? "on" : "off") : usual;
+      const onOrOff = usual ? "on" : "off";
+      const shown = typeof usual === "boolean" ? onOrOff : usual;
       const meaning = `${schema.description}${shown === undefined ? "" : ` (default: ${shown})`}`;
       const cells = [`\`${prefix}${toKebabCase(name)}=${placeholder}\``, meaning];
       rows.set(cells.join(), { cells, of: [...(rows.get(cells.join())?.of ?? []), owner] });

@@ -23,7 +23,10 @@ test("a model that takes the value of a read for its result ends the run without
     name: "cell",
     init: null,
     partition: ({ key }) => key,
-    step: (held, { f, value }) => (f === "write" ? value : value === held ? held : INCONSISTENT),
+    step: (held, { f, value }) => {
+      if (f === "write") return value;
+      return value === held ? held : INCONSISTENT;
+    },
   });
   const checkers = [{ ...linearizable(model), name: "mine" }];
   const running = runTest(

@@ -81,7 +81,10 @@ function readRun(events: readonly Event[]) {
       const longMs = ["unreachable", "not-leader", "reset", "error", "crash"].includes(error) ? 400 : 200;
       const isRefused = error === "unreachable" && completion.error!.toLowerCase().includes("refused");
       const isTimeout = (to - from >= longMs && !isRefused) || ["timeout", "no-quorum", "partial"].includes(error);
-      const failure = error === "mismatch" || error === "conflict" ? error : isTimeout ? "timeout" : "refused";
+      let failure: "timeout" | "mismatch" | "conflict" | "refused" = "refused";
+      if (error === "mismatch" || error === "conflict") failure = error;
+      else if (isTimeout) failure = "timeout";
+
       return {
         invocation,
         completion,
@@ -365,14 +368,13 @@ function recountStaleness({ all, calls }: Run) {
 }
 
 /** Sums in another order differ in their last digits. */
-const approximately = (value: unknown): unknown =>
-  typeof value === "number"
-    ? expect.closeTo(value, 6)
-    : Array.isArray(value)
-      ? value.map(approximately)
-      : typeof value === "object" && value !== null
-        ? Object.fromEntries(Object.entries(value).map(([name, member]) => [name, approximately(member)]))
-        : value;
+const approximately = (value: unknown): unknown => {
+  if (typeof value === "number") return expect.closeTo(value, 6);
+  if (Array.isArray(value)) return value.map(approximately);
+  return typeof value === "object" && value !== null
+    ? Object.fromEntries(Object.entries(value).map(([name, member]) => [name, approximately(member)]))
+    : value;
+};
 
 const squeeze = (text: string): string => text.replace(/\s+/g, " ");
 const show = (value: number | null, format: (value: number) => string): string =>
@@ -473,15 +475,14 @@ export function recountFigures(dir: string): readonly string[] {
         show(place.longestOutageMs, formatDuration),
         ...showLatency(place.latency),
       );
-    for (const trial of figures.trials.length > 1 ? figures.trials : [])
-      expectRow(
-        trial.name,
-        trial.longestOutageMs === null
-          ? "not asked"
-          : trial.longestOutageMs === 0
-            ? "none"
-            : formatDuration(trial.longestOutageMs),
-      );
+    for (const trial of figures.trials.length > 1 ? figures.trials : []) {
+      let shownOutage: string;
+      if (trial.longestOutageMs === null) shownOutage = "not asked";
+      else if (trial.longestOutageMs === 0) shownOutage = "none";
+      else shownOutage = formatDuration(trial.longestOutageMs);
+
+      expectRow(trial.name, shownOutage);
+    }
     const facts = {
       outage: figures.outages.length > 0,
       "partial outage": availability === 1 && figures.nodes.some((node) => node.longestOutageMs !== 0),
@@ -492,18 +493,16 @@ export function recountFigures(dir: string): readonly string[] {
     found.push(...Object.entries(facts).flatMap(([fact, holds]) => (holds === true ? fact : [])));
   }
   for (const [i, { id, f, range }] of run.faults.entries()) {
-    const cells = KINDS.map((kind) => kinds[kind].impacts[i]!).flatMap((impact) =>
-      impact === null
+    const cells = KINDS.map((kind) => kinds[kind].impacts[i]!).flatMap((impact) => {
+      const formatRecovery = (ms: number, isCut: boolean) =>
+        isCut && ms === 0 ? "not measured" : `${isCut ? "> " : ""}${formatDuration(ms)}`;
+      return impact === null
         ? "not measured not measured"
         : [
             formatDuration(impact.outageMs),
-            impact.recoveryMs === null
-              ? "not recovered"
-              : impact.isCut === true && impact.recoveryMs === 0
-                ? "not measured"
-                : `${impact.isCut === true ? "> " : ""}${formatDuration(impact.recoveryMs)}`,
-          ],
-    );
+            impact.recoveryMs === null ? "not recovered" : formatRecovery(impact.recoveryMs, impact.isCut === true),
+          ];
+    });
     expectRow(f, id, formatDuration(range[0]), formatDuration(range[1] - range[0]), ...cells);
   }
   if (read("config.json").includes('"name": "unique-register"')) {

@@ -81,20 +81,35 @@ export const makeHistory = (options: HistoryOptions): History => {
     let time = draw() * mean;
     while (time < end) {
       const isAffected = isFaultActive(time) && draw() < 0.12;
-      const latency = isAffected ? (draw() < 0.5 ? 1e9 : 4e7 * draw()) : 6e5 * Math.exp(2.2 * draw() * draw());
-      const f = draw() < 0.5 ? "read" : draw() < 0.75 ? "write" : "cas";
-      const type = isAffected
-        ? f === "read"
-          ? "fail"
-          : latency === 1e9
-            ? "info"
-            : "fail"
-        : f === "cas" && draw() < 0.5
-          ? "fail"
-          : "ok";
+      let latency: number;
+      if (isAffected) latency = draw() < 0.5 ? 1e9 : 4e7 * draw();
+      else latency = 6e5 * Math.exp(2.2 * draw() * draw());
+
+      let f: "read" | "write" | "cas" = "cas";
+      if (draw() < 0.5) f = "read";
+      else if (draw() < 0.75) f = "write";
+
+      let type: "ok" | "fail" | "info" = "ok";
+      if (isAffected) {
+        if (f === "read") type = "fail";
+        else if (latency === 1e9) type = "info";
+        else type = "fail";
+      } else if (f === "cas" && draw() < 0.5) type = "fail";
+
       const number = Math.floor(draw() * 5);
-      const argument: Json =
-        f === "read" ? null : f === "cas" ? [toValue(number), toValue(number + 1)] : toValue(number);
+      let argument: Json;
+      if (f === "read") argument = null;
+      else if (f === "cas") argument = [toValue(number), toValue(number + 1)];
+      else argument = toValue(number);
+
+      const okResult = f === "read" ? toValue(number) : argument;
+      let usualError:
+        | "mismatch: found another value"
+        | "timeout: no answer in 1000 ms"
+        | "no-quorum: 1 of 2 replicas answered" = "no-quorum: 1 of 2 replicas answered";
+      if (f === "cas" && !isAffected) usualError = "mismatch: found another value";
+      else if (latency === 1e9) usualError = "timeout: no answer in 1000 ms";
+
       const op = {
         process,
         client,
@@ -102,21 +117,13 @@ export const makeHistory = (options: HistoryOptions): History => {
         type,
         key: keys[Math.floor(draw() * keys.length)] ?? "k0",
         value: argument,
-        result: type === "ok" ? (f === "read" ? toValue(number) : argument) : null,
+        result: type === "ok" ? okResult : null,
         invoked: 0,
         completed: 0 as number | null,
         invokedTime: Math.round(time),
         completedTime: Math.round(time + latency) as number | null,
         node: nodes[Math.floor(draw() * nodes.length)] ?? "n1",
-        error:
-          type === "ok"
-            ? null
-            : (options.error ??
-              (f === "cas" && !isAffected
-                ? "mismatch: found another value"
-                : latency === 1e9
-                  ? "timeout: no answer in 1000 ms"
-                  : "no-quorum: 1 of 2 replicas answered")),
+        error: type === "ok" ? null : (options.error ?? usualError),
         siblings: null,
       } as const;
       const mutable = { ...op } as (typeof operations)[number];
@@ -283,16 +290,15 @@ const divergence = (
   const row = (key: string, i: number): ConvergenceDetails["finalState"][number] => ({
     key,
     values: Object.fromEntries(
-      nodes.map((node, n) => [
-        node,
-        i === 0 && n === 2
-          ? [toValue(9)]
-          : i === 0 && n === 4
-            ? null
-            : i === 1 && n < 2
-              ? [toValue(3), toValue(4)]
-              : [toValue(i)],
-      ]),
+      nodes.map((node, n) => {
+        let versions: Json[] | null;
+        if (i === 0 && n === 2) versions = [toValue(9)];
+        else if (i === 0 && n === 4) versions = null;
+        else if (i === 1 && n < 2) versions = [toValue(3), toValue(4)];
+        else versions = [toValue(i)];
+
+        return [node, versions];
+      }),
     ),
   });
   const finalState = keys.map(row);

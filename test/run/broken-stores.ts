@@ -43,8 +43,10 @@ export const DEFECTS: { readonly [defect: string]: readonly [trial: string, says
 };
 
 /** A store that never returns a value, or has nodes that never serve, looks like a wrong definition. */
-export const listExitCodes = (defect: string): readonly (number | undefined)[] =>
-  defect === "reads-nothing" ? [254] : defect === "only-one-serves" ? [2] : [1];
+export const listExitCodes = (defect: string): readonly (number | undefined)[] => {
+  if (defect === "reads-nothing") return [254];
+  return defect === "only-one-serves" ? [2] : [1];
+};
 
 const copyStore = (): string => {
   const dir = join(freshDir(), "my-store");

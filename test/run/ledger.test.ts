@@ -26,7 +26,10 @@ function createStore() {
       const ran = runMicroOp(step, value);
       if (!ran.ok) throw new Error(ran.why);
       if ((fate === "ok" || fate === "applied") && ran.write !== null) ({ value } = ran.write);
-      const type: OpEvent["type"] = fate === "fail" ? "fail" : fate === "ok" || fate === "lost" ? "ok" : "info";
+      let type: OpEvent["type"] = "info";
+      if (fate === "fail") type = "fail";
+      else if (fate === "ok" || fate === "lost") type = "ok";
+
       ledger.complete({ ...event, index: index++, type, value: ran.done[2] ?? null });
     },
   };

@@ -172,7 +172,11 @@ function advance(to) {
       ok = !c || once(c),
       p = pending.get(applied);
     changed = Date.now();
-    if (p) p.result = p.t === t ? ok : bug("ack-by-index") ? true : "lost";
+    if (p) {
+      if (p.t === t) p.result = ok;
+      else if (bug("ack-by-index")) p.result = true;
+      else p.result = "lost";
+    }
   }
   if (applied - base >= COMPACT) checkpoint();
   wake();
@@ -303,11 +307,8 @@ async function readIndex() {
 }
 async function atLeader(path, body, ms) {
   if (!(await until(() => leader !== null, 500))) throw new Error("no leader");
-  return leader === me
-    ? RPC[path](body)
-    : path === "/propose"
-      ? forward(leader, body, ms)
-      : call(leader, path, body, ms);
+  if (leader === me) return RPC[path](body);
+  return path === "/propose" ? forward(leader, body, ms) : call(leader, path, body, ms);
 }
 let serial = 0;
 const awaited = new Set();

@@ -35,7 +35,10 @@ function createWatchService(bug: WatchBug | null, isCompacted?: (n: number) => b
   return () => ({
     write: async (key, value) => void log.push({ key, value }),
     async *watch(_, { after, signal }) {
-      const shift = bug === "resumes early" ? -1 : bug === "resumes late" ? 1 : 0;
+      let shift = 0;
+      if (bug === "resumes early") shift = -1;
+      else if (bug === "resumes late") shift = 1;
+
       let next = after === null ? log.length : Math.max(0, Number(after) + shift);
       if (after !== null && isCompacted?.(attempts++) === true) throw new DefiniteError("compacted", "too old");
       while (!signal.aborted) {

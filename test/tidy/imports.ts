@@ -55,14 +55,12 @@ const levelOf = (path: string): number => LEVELS.findIndex((level) => level.some
 function importsOf(source: Source): readonly string[] {
   const names: string[] = [];
   walk(syntaxOf(source), (node) => {
-    const named =
-      ts.isImportDeclaration(node) || ts.isExportDeclaration(node)
-        ? node.moduleSpecifier
-        : ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument)
-          ? node.argument.literal
-          : ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword
-            ? node.arguments[0]
-            : undefined;
+    let named: ts.Expression | undefined;
+    if (ts.isImportDeclaration(node) || ts.isExportDeclaration(node)) named = node.moduleSpecifier;
+    else if (ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument)) named = node.argument.literal;
+    else if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword)
+      named = node.arguments[0];
+
     if (named !== undefined && ts.isStringLiteralLike(named)) names.push(named.text);
   });
   return names;

@@ -15,8 +15,10 @@ const opsMax = 60;
 const store = (seed: number) => atomicRegisters({ seed, latencyNs: 3e6, lost: 0.3 });
 
 /** A step without the generator that follows it. */
-const withoutNext = (step: GeneratorStep): unknown =>
-  step.kind === "done" ? step.kind : step.kind === "op" ? step.op : ["pending", step.until];
+const withoutNext = (step: GeneratorStep): unknown => {
+  if (step.kind === "done") return step.kind;
+  return step.kind === "op" ? step.op : ["pending", step.until];
+};
 
 /** Calls `observer` with every context and the resulting step. */
 function withObserver(

@@ -22,12 +22,12 @@ export const reliableStore = (latencyNs = 10_000_000): SimulatedStore => ({
 /** ok, fail, info in rotation, each after `latencyNs`. */
 export const unreliableStore = (latencyNs = 10_000_000): SimulatedStore => ({
   timing: () => ({ effectNs: latencyNs, replyNs: 0 }),
-  apply: (op, n) =>
-    n % 3 === 0
-      ? success(op)
-      : n % 3 === 1
-        ? { type: "fail", value: op.value, error: "refused: simulated" }
-        : { type: "info", value: op.value, error: "timeout: simulated" },
+  apply: (op, n) => {
+    if (n % 3 === 0) return success(op);
+    return n % 3 === 1
+      ? { type: "fail", value: op.value, error: "refused: simulated" }
+      : { type: "info", value: op.value, error: "timeout: simulated" };
+  },
 });
 
 export interface RegisterStoreOptions {

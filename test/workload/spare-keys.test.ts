@@ -45,8 +45,10 @@ const CASES: readonly (readonly [string, (isBroken: boolean) => Trouble])[] = [
   [
     "acknowledges its first write after a restart and drops it",
     (isBroken) =>
-      (op, { nth, apply }) =>
-        nth < 30 ? beDown(op) : nth === 30 && isBroken ? { type: "ok", value: op.value } : apply(),
+      (op, { nth, apply }) => {
+        if (nth < 30) return beDown(op);
+        return nth === 30 && isBroken ? { type: "ok", value: op.value } : apply();
+      },
   ],
   [
     "refuses a compare-and-set that it carries out later",

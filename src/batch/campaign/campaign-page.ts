@@ -312,21 +312,25 @@ function testsTable(tests: readonly TestReport[]): Html {
 function testCells(test: TestReport): readonly Content[] {
   const { name, judged, invalid, interval, costMs, runs, vacuous, unknown, failed, error, expected } = test;
   const isKnown = expected === "invalid";
-  const state = judged === 0 || (isKnown && invalid === 0) ? "unknown" : invalid === 0 || isKnown ? "valid" : "invalid";
-  const words =
-    judged === 0
-      ? "not tested"
-      : invalid === 0
-        ? "no violation"
-        : `${formatNumber(invalid)} of ${formatNumber(judged)}`;
+  let state: "valid" | "unknown" | "invalid" = "invalid";
+  if (judged === 0 || (isKnown && invalid === 0)) state = "unknown";
+  else if (invalid === 0 || isKnown) state = "valid";
+
+  let words: string;
+  if (judged === 0) words = "not tested";
+  else if (invalid === 0) words = "no violation";
+  else words = `${formatNumber(invalid)} of ${formatNumber(judged)}`;
+
+  let violationRate: Html;
+  if (interval === null) violationRate = NONE;
+  else if (invalid === 0) violationRate = html`<small>at most ${formatPercent(interval[1])}</small>`;
+  else
+    violationRate = html`${formatPercent(invalid / judged)}<small>${formatPercent(interval[0])} to ${formatPercent(interval[1])}</small>`;
+
   return [
     html`${name}${isKnown ? html`<small>known bug</small>` : null}`,
     html`<span class="verdict ${state}">${renderVerdictIcon(state)} ${words}</span>`,
-    interval === null
-      ? NONE
-      : invalid === 0
-        ? html`<small>at most ${formatPercent(interval[1])}</small>`
-        : html`${formatPercent(invalid / judged)}<small>${formatPercent(interval[0])} to ${formatPercent(interval[1])}</small>`,
+    violationRate,
     invalid === 0 ? NONE : formatCost(costMs / invalid),
     formatNumber(runs),
     vacuous === 0 ? NONE : formatNumber(vacuous),

@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { toValidity } from "../../../checker/verdict.js";
 import {
   findShardFiles,
   type KnownFailure,
@@ -26,7 +27,7 @@ export function judgeShard(file: string) {
     ...report.tests.flatMap(({ name, failed, error }) => (failed === 0 ? [] : [`${name}: ${error}`])),
     ...listOpenQuestions(report),
   ];
-  const status = hasViolation(report) ? "invalid" : problems.length > 0 ? "unknown" : "valid";
+  const status = toValidity({ isViolated: hasViolation(report), isUndecided: problems.length > 0 });
   return { status, report, problems } as const;
 }
 

@@ -250,8 +250,10 @@ class Draft {
     const { database } = this.#source;
     const clusters = database.listChoices?.(readDatabaseSettings(database, this.#load().options, problems)) ?? [];
     // The checklist runs on the first of all choices.
-    const pick: LabelledDraw = (name) =>
-      this.#request.listed ? 0 : name === "nodes" || name === "cluster" ? this.#spread(name) : this.#pick(name);
+    const pick: LabelledDraw = (name) => {
+      if (this.#request.listed) return 0;
+      return name === "nodes" || name === "cluster" ? this.#spread(name) : this.#pick(name);
+    };
     const { nodes = [null], ...settings }: Choices = clusters.length === 0 ? {} : pickOne(clusters, pick("cluster"));
     // These name the nodes, or count them.
     const isPlaced = ["nodes", "faults", "hosts", "datacenters", "readQuorum", "writeQuorum"].some((name) =>

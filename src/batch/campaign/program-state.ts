@@ -37,11 +37,11 @@ export function readProgramState(
     git(...args)
       ?.split("\0")
       .filter(Boolean) ?? [];
-  const uncommitted = databases.every((database) => database.listFiles === undefined)
-    ? []
-    : commit === null
-      ? listFiles(".")
-      : list("ls-files", "-z", "--others", "--exclude-standard");
+  let uncommitted: readonly string[];
+  if (databases.every((database) => database.listFiles === undefined)) uncommitted = [];
+  else if (commit === null) uncommitted = listFiles(".");
+  else uncommitted = list("ls-files", "-z", "--others", "--exclude-standard");
+
   const sources = [
     ...(suite === null ? [] : [relative(".", suite)]),
     ...(commit === null ? [] : listChangedFiles()),

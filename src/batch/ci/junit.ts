@@ -31,12 +31,12 @@ function formatTestCase(suite: string, { name, attempts, outcome, because, flaky
     return `      <${element} type="${attempt.outcome}" message="${escapeAttribute(attempt.because)}"/>`;
   });
   const text = escapeText([because, "", ...(attempts.at(-1)?.details ?? [])].join("\n").trimEnd());
-  const last =
-    outcome === "pass"
-      ? []
-      : outcome === "fail"
-        ? [`      <failure type="failed" message="${escapeAttribute(because)}">${text}</failure>`]
-        : [`      <error type="unknown" message="${escapeAttribute(because)}">${text}</error>`];
+  let last: string[];
+  if (outcome === "pass") last = [];
+  else if (outcome === "fail")
+    last = [`      <failure type="failed" message="${escapeAttribute(because)}">${text}</failure>`];
+  else last = [`      <error type="unknown" message="${escapeAttribute(because)}">${text}</error>`];
+
   const out = [
     ...(expect.length === 0 ? [] : [`expected: ${expect.join("; ")}`]),
     ...(attempts.at(-1)?.outline?.untested ?? []).map(({ what, why }) => `not tested: ${what.join(", ")} (${why})`),

@@ -53,8 +53,11 @@ function decideClaim(read: ReadHistory, claim: ClaimName | null, options: Matche
   // Transactions are linearizable if they are strictly serializable.
   const strict = { workload: { consistency: ["strict-serializable"] } };
   const isOfTransactions = claim === "linearizable" && "consistency" in (chooseWorkload(read, options) ?? {});
-  const asked: CheckOptions =
-    claim === null ? {} : isOfTransactions ? strict : { workload: { name: "register" }, claims: [claim] };
+  let asked: CheckOptions;
+  if (claim === null) asked = {};
+  else if (isOfTransactions) asked = strict;
+  else asked = { workload: { name: "register" }, claims: [claim] };
+
   return explain(checkHistory(read, { ...options, ...asked }));
 }
 

@@ -107,6 +107,12 @@ function collectStaleReads(runs: readonly MeasuredRun[], isExpected: boolean): E
   const [reads, count] = [sum(all.map((one) => one.reads)), sum(all.map((one) => one.count))];
   const inversions = sum(all.map((one) => one.inversions));
   const maxMs = Math.max(0, ...all.map((one) => one.maxMs ?? 0));
+  let detail = "";
+  if (count > 0)
+    detail = `${formatNumber(count)} of ${formatNumber(reads)}, up to ${formatDuration(maxMs)} out of date`;
+  else if (inversions > 0)
+    detail = `but ${formatCount(inversions, "read")} missed a write in progress that another read had returned`;
+
   return {
     name: STALE,
     isExpected,
@@ -115,12 +121,7 @@ function collectStaleReads(runs: readonly MeasuredRun[], isExpected: boolean): E
     violating: runs.filter(({ stale }) => (stale?.count ?? 0) > 0),
     found: `${formatPercent(count / Math.max(1, reads))} of reads`,
     checked: reads === 0 ? null : formatCount(reads, "read"),
-    detail:
-      count > 0
-        ? `${formatNumber(count)} of ${formatNumber(reads)}, up to ${formatDuration(maxMs)} out of date`
-        : inversions > 0
-          ? `but ${formatCount(inversions, "read")} missed a write in progress that another read had returned`
-          : "",
+    detail,
   };
 }
 
@@ -129,6 +130,11 @@ function collectLostWrites(runs: readonly MeasuredRun[], isExpected: boolean): E
   const count = sum(measured.map(({ lost }) => lost!.count));
   const possibly = sum(measured.map(({ lost }) => lost!.possibly));
   const writes = sum(measured.map(({ write }) => write?.ok ?? 0));
+  let detail: string;
+  if (possibly === 0) detail = "";
+  else if (count > 0) detail = `${formatNumber(possibly)} more may be lost`;
+  else detail = describeLostWrites({ count, possibly });
+
   return {
     name: LOST,
     isExpected,
@@ -137,12 +143,7 @@ function collectLostWrites(runs: readonly MeasuredRun[], isExpected: boolean): E
     violating: measured.filter(({ lost }) => lost!.count > 0),
     found: formatCount(count, "write"),
     checked: writes === 0 ? null : formatCount(writes, "write"),
-    detail:
-      possibly === 0
-        ? ""
-        : count > 0
-          ? `${formatNumber(possibly)} more may be lost`
-          : describeLostWrites({ count, possibly }),
+    detail,
   };
 }
 

@@ -56,10 +56,14 @@ export function recommendSetting({ settings, faults, finished, planned }: SweepS
     const isViolated = working.length > 0 && working.every((one) => count(one, "violated") > 0);
     const isInvalid = working.length > 0 && working.every((one) => one.invalid !== null);
     const [problem] = settings.flatMap(({ problems }) => problems);
+    let title = "No recommendation";
+    if (isViolated) title = `No setting gives ${goal}`;
+    else if (isInvalid) title = "No setting is valid";
+
     return {
       setting: null,
       unproven: null,
-      title: isViolated ? `No setting gives ${goal}` : isInvalid ? "No setting is valid" : "No recommendation",
+      title,
       sentences: [
         least === undefined
           ? `No setting completed its runs with successful reads and writes and without a crash${problem === undefined ? "." : `: ${problem}`}`
@@ -125,8 +129,10 @@ function chooseBest(settings: readonly SettingSummary[]): SettingSummary | undef
 
 const nameOf = ({ name, meaning }: SettingSummary): string => (meaning === "" ? name : `${name} (${meaning})`);
 
-const describeWish = ({ name }: Pick<Property, "name">): string =>
-  name === STALE ? "fresh reads" : name === LOST ? "durable writes" : name;
+const describeWish = ({ name }: Pick<Property, "name">): string => {
+  if (name === STALE) return "fresh reads";
+  return name === LOST ? "durable writes" : name;
+};
 
 const describeGoal = (setting: SettingSummary | undefined): string =>
   formatList((setting === undefined ? [] : expectedOf(setting)).map(describeWish)) || "anything";
@@ -149,7 +155,8 @@ function describeRisks(setting: SettingSummary): string {
     if (state === "not measured") return `${name} could not be measured`;
     const isCount = name === STALE || name === LOST;
     if (state === "not seen") return `${isCount ? name : `violations of ${name}`} are not ruled out (${text})`;
-    return name === STALE ? `${text} were stale` : name === LOST ? `it lost ${text}` : `${name} was ${text}`;
+    if (name === STALE) return `${text} were stale`;
+    return name === LOST ? `it lost ${text}` : `${name} was ${text}`;
   });
   return (
     formatList(risks) ||

@@ -178,5 +178,8 @@ export const formatSettingShort = (setting: Setting): string =>
     })
     .join(" ") || "this setting";
 
-const rankOf = (flag: string): number =>
-  flag === "readQuorum" ? 0 : flag === "nemesis" ? 3 : flag === "writeQuorum" ? 1 : 2;
+const rankOf = (flag: string): number => {
+  if (flag === "readQuorum") return 0;
+  if (flag === "nemesis") return 3;
+  return flag === "writeQuorum" ? 1 : 2;
+};

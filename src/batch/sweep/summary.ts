@@ -164,16 +164,22 @@ export function summarizeSweep(
     finished: runs.length,
     faults: [
       ...new Set(
-        runs.flatMap(({ faults, config: { nemesis } }) =>
-          faults === 0 ? [] : nemesis.faults.length === 0 ? "faults" : nemesis.faults,
-        ),
+        runs.flatMap(({ faults, config: { nemesis } }) => {
+          if (faults === 0) return [];
+          return nemesis.faults.length === 0 ? "faults" : nemesis.faults;
+        }),
       ),
     ],
     dimensions: keys.map((key) => {
       const units = new Set(described.map(({ guarantees }) => guarantees.meanings?.[key]?.unit));
       const [unit] = units.size === 1 ? units : [];
       const name = key.startsWith("set ") ? key.slice(4) : toKebabCase(key);
-      return { key, title: unit === undefined ? name : unit.includes("(") ? `${name}: ${unit}` : `${name} (${unit})` };
+      let title: string;
+      if (unit === undefined) title = name;
+      else if (unit.includes("(")) title = `${name}: ${unit}`;
+      else title = `${name} (${unit})`;
+
+      return { key, title };
     }),
     settings,
   };

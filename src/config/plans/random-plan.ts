@@ -93,7 +93,10 @@ class TrialDrawer {
       const isUnmeasured = (node: string): boolean => !this.#failoversMs.has(node);
       // Without a leader to ask for, any node may turn out to be one.
       const hasHiddenLeader = !database.support.faults.hasLeader && test.nodes.length > 1;
-      const node = this.#elects ? "leader" : hasHiddenLeader ? test.nodes.find(isUnmeasured) : undefined;
+      let node: string | undefined;
+      if (this.#elects) node = "leader";
+      else if (hasHiddenLeader) node = test.nodes.find(isUnmeasured);
+
       if (node === undefined || this.#failoversMs.get(node)?.length === 0) return null;
       // A paused node delays the answer to who leads.
       const kinds = this.#outages.filter((kind) => kind !== "pause" || this.#outages.length === 1);

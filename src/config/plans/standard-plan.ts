@@ -361,7 +361,9 @@ function select(
  * Those that every cluster runs come next to these.
  */
 function order(situations: readonly Situation[], seed: number): readonly Situation[] {
-  const rank = ({ steps, load, onEveryCluster }: Situation): number =>
-    steps.length === 0 ? 0 : load === "fill" ? 4 : { first: 1, between: 2, last: 3 }[onEveryCluster ?? "between"];
+  const rank = ({ steps, load, onEveryCluster }: Situation): number => {
+    if (steps.length === 0) return 0;
+    return load === "fill" ? 4 : { first: 1, between: 2, last: 3 }[onEveryCluster ?? "between"];
+  };
   return shuffle(situations, createDraw(seed, 0, "trials"), "order").toSorted((a, b) => rank(a) - rank(b));
 }

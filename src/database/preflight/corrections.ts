@@ -241,7 +241,8 @@ export function describeAbsence(reply: ParsedReply, key: string, place: string |
   }
   const line = text.trim().replaceAll(key, "{key}");
   if (line === "") return status;
-  return line.length > 80 || /^"?\d+"?$/.test(line) ? null : isSuccess(status) ? line : { status, text: line };
+  if (line.length > 80 || /^"?\d+"?$/.test(line)) return null;
+  return isSuccess(status) ? line : { status, text: line };
 }
 
 /** The members that mark a successful reply, such as { "/status": "ok" }; null: it has none. */

@@ -162,7 +162,10 @@ function toField({ name, type, resolvedType }: Field, value: Json): unknown {
   if (type === "string") return text;
   if (type === "bytes") return Buffer.from(text);
   const number = Number(text);
-  const bits = type === "float" ? 24 : type.endsWith("32") ? 31 : 53;
+  let bits = 53;
+  if (type === "float") bits = 24;
+  else if (type.endsWith("32")) bits = 31;
+
   if (type === "bool" && typeof value === "boolean") return value;
   if (type !== "bool" && String(number) === text && Math.abs(number) < 2 ** bits) return number;
   throw new DefiniteError("bad-request", `the field ${name} has the type ${type}`);
@@ -170,8 +173,10 @@ function toField({ name, type, resolvedType }: Field, value: Json): unknown {
 
 async function findMethod(root: Root, service: string, name: string): Promise<Method> {
   const { Service, Namespace } = (await import("protobufjs")).default;
-  const list = (part: object): readonly Method[] =>
-    part instanceof Service ? part.methodsArray : part instanceof Namespace ? part.nestedArray.flatMap(list) : [];
+  const list = (part: object): readonly Method[] => {
+    if (part instanceof Service) return part.methodsArray;
+    return part instanceof Namespace ? part.nestedArray.flatMap(list) : [];
+  };
   const unary = list(root).filter(({ requestStream, responseStream }) => !requestStream && !responseStream);
   const names = unary.map((one) => `${one.parent!.fullName.slice(1)}/${one.name}`);
   const method = unary[names.indexOf(`${service}/${name}`)];

@@ -50,11 +50,12 @@ export const HTTP: Protocol<HttpTemplate> = {
     const { body = "", headers = {} } = spec;
     const [path = "", query = ""] = spec.path.split(/\?(.*)/);
     const isForm = buildRequest(spec, {}).headers["content-type"]?.startsWith(FORM) === true;
+    const plainEncoding = isForm ? "form" : "text";
     return [
       ["path", path, "path"],
       ["path", query, "form"],
       ["headers", Object.values(headers).join(), "text"],
-      ["body", body, isJsonTemplate(body) ? "json" : isForm ? "form" : "text"],
+      ["body", body, isJsonTemplate(body) ? "json" : plainEncoding],
     ];
   },
   buildRequest: (f, spec, operands) => buildRequest(addDefaults(f, spec), operands),
@@ -106,8 +107,8 @@ function buildRequest(spec: HttpRequest, operands: Operands): Exchange["request"
   const { body = "" } = spec;
   if (body === "") return { ...request, body };
   const isJson = isJsonTemplate(body);
-  const type =
-    headers["content-type"] ?? (isJson ? "application/json" : /^[\w{}.-]+=/.test(body) ? FORM : "text/plain");
+  const plainType = /^[\w{}.-]+=/.test(body) ? FORM : "text/plain";
+  const type = headers["content-type"] ?? (isJson ? "application/json" : plainType);
   return {
     ...request,
     headers: { ...headers, "content-type": type },

@@ -178,7 +178,11 @@ class Connections {
       if (location === undefined) return reply;
       const base = `http://${at.host}:${at.port}`;
       const url = URL.canParse(location, base) ? new URL(location, base) : null;
-      const next = url === null ? null : url.origin === new URL(base).origin ? at : this.#context.findEndpoint(url);
+      let next: Endpoint | null;
+      if (url === null) next = null;
+      else if (url.origin === new URL(base).origin) next = at;
+      else next = this.#context.findEndpoint(url);
+
       const isHttp = given !== undefined && reply.code === undefined;
       if (url === null || next === null || redirects === REDIRECTS_MAX) {
         const why = isHttp ? `HTTP ${reply.status}, redirected to ${shorten(location, ERROR_LENGTH)}` : describe(reply);

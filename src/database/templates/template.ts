@@ -115,8 +115,10 @@ export const fillText = (text: string, operands: Operands, encode: (text: string
     return length === undefined ? encode(toText(operand)) : String(Buffer.byteLength(toText(operand)));
   });
 
-const toText = (value: Json): string =>
-  typeof value === "string" ? value : value === null ? "" : JSON.stringify(value);
+const toText = (value: Json): string => {
+  if (typeof value === "string") return value;
+  return value === null ? "" : JSON.stringify(value);
+};
 
 export const isJsonTemplate = (body: string): boolean =>
   parseJson(fillJson(body, { key: "", value: 0, from: 0, to: 0 })) !== undefined;
@@ -149,11 +151,9 @@ function followPointer(json: Json | undefined, pointer: string, key: string): Js
   let found = json;
   for (const segment of pointer.split("/").slice(1)) {
     const name = fillTemplate(segment.replaceAll("~1", "/").replaceAll("~0", "~"), { key });
-    found = isArray(found)
-      ? found[Number(name)]
-      : isObject(found) && Object.hasOwn(found, name)
-        ? found[name]
-        : undefined;
+    if (isArray(found)) found = found[Number(name)];
+    else if (isObject(found) && Object.hasOwn(found, name)) found = found[name];
+    else found = undefined;
   }
   return found;
 }
@@ -205,11 +205,11 @@ export const FOLLOWER =
  * For protocols whose errors do not tell a refusal from a failure. This only guides the preflight: the outcome of a write is
  * unknown in both cases.
  */
-export const createErrorReply = (code: string, text: string, status = 500): Reply => ({
-  status: FOLLOWER.test(text) ? 421 : /unknown command/i.test(text) ? 501 : status,
-  code,
-  text,
-});
+export const createErrorReply = (code: string, text: string, status = 500): Reply => {
+  if (FOLLOWER.test(text)) return { status: 421, code, text };
+  if (/unknown command/i.test(text)) return { status: 501, code, text };
+  return { status, code, text };
+};
 
 /** For a text that comes without a status. Successes may name the leader too, so only the beginning counts. */
 export function createTextReply(text: string): Reply {
@@ -217,8 +217,10 @@ export function createTextReply(text: string): Reply {
   return isError && !isObject(parseJson(text)) ? createErrorReply("error", text) : { status: 200, code: "", text };
 }
 
-const expandPattern = (pattern: ReplyPattern): Exclude<ReplyPattern, number | string> =>
-  typeof pattern === "number" ? { status: pattern } : typeof pattern === "string" ? { text: pattern } : pattern;
+const expandPattern = (pattern: ReplyPattern): Exclude<ReplyPattern, number | string> => {
+  if (typeof pattern === "number") return { status: pattern };
+  return typeof pattern === "string" ? { text: pattern } : pattern;
+};
 
 export function isOk({ ok }: ReplyRules, reply: ParsedReply, key: string): boolean {
   if (!isSuccess(reply.status)) return false;

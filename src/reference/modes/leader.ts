@@ -135,18 +135,20 @@ const FAILOVER: { readonly [failover in Failover]: string } = {
 function describeLeader(protocol: LeaderConfig, nodes: number): readonly string[] {
   const followers = nodes - 1;
   const { writeQuorum, readFrom, readQuorum, isolation } = protocol;
+  let writeRule: string;
+  if (writeQuorum === 0) writeRule = "a write waits for no follower (asynchronous)";
+  else if (writeQuorum >= followers) writeRule = `a write waits for all ${followers} followers (synchronous)`;
+  else writeRule = `a write waits for ${writeQuorum} of ${followers} followers`;
+
+  let readRule: string;
+  if (readFrom === "leader") readRule = "reads from the leader";
+  else if (readFrom === "any") readRule = "reads from any replica";
+  else readRule = `reads from ${readQuorum} of ${nodes} replicas`;
+
   return [
     protocol.failover === undefined ? `leader ${protocol.leader}` : FAILOVER[protocol.failover],
-    writeQuorum === 0
-      ? "a write waits for no follower (asynchronous)"
-      : writeQuorum >= followers
-        ? `a write waits for all ${followers} followers (synchronous)`
-        : `a write waits for ${writeQuorum} of ${followers} followers`,
-    readFrom === "leader"
-      ? "reads from the leader"
-      : readFrom === "any"
-        ? "reads from any replica"
-        : `reads from ${readQuorum} of ${nodes} replicas`,
+    writeRule,
+    readRule,
     ...(isolation === undefined ? [] : [`isolation ${isolation}`]),
   ];
 }

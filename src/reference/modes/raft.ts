@@ -90,13 +90,13 @@ function configureRaft({ given, nodes, shared, timeoutFactor, problems }: ModeIn
 
 function describeRaft(protocol: RaftConfig, nodes: number): readonly string[] {
   const { voters, read, leaseClockBound, snapshotEvery, preVote } = protocol;
+  const leaseRule =
+    leaseClockBound === null
+      ? "reads by a lease on the wall clock, without a bound"
+      : `reads by a lease, clocks at most ${100 * leaseClockBound} % off`;
   return [
     `raft, ${formatCount(voters?.length ?? nodes, "voter")}${voters === undefined ? "" : ` of ${nodes} nodes`}`,
-    read === "index"
-      ? "reads ask a majority who leads"
-      : leaseClockBound === null
-        ? "reads by a lease on the wall clock, without a bound"
-        : `reads by a lease, clocks at most ${100 * leaseClockBound} % off`,
+    read === "index" ? "reads ask a majority who leads" : leaseRule,
     `a snapshot every ${formatNumber(snapshotEvery)} entries`,
     ...(preVote ? [] : ["no pre-votes"]),
   ];

@@ -205,8 +205,10 @@ const done = (): readonly string[] => ["ok"];
 type Operation = ShellCommand & { readonly kind: "get" | "put" | "del" | "cas" };
 
 /** A value in the shell's input notation. */
-const formatShellValue = (value: Json): string =>
-  value === null ? "(nothing)" : typeof value === "string" ? value : JSON.stringify(value);
+const formatShellValue = (value: Json): string => {
+  if (value === null) return "(nothing)";
+  return typeof value === "string" ? value : JSON.stringify(value);
+};
 
 /** A table with a line per node and a column per key. */
 export function formatStates(

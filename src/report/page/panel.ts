@@ -69,8 +69,9 @@ const renderFault = (id: string, { payload, operations }: PanelData): Html => {
   let stale = 0;
   for (let i = operations.firstFrom(fault.from); i < operations.firstFrom(fault.to); i++)
     if (operations.staleMs[i]! > 0) stale++;
+  const yesOrNo = fault.isEffective ? "yes" : "no";
   return html`${BACK}<h2>${capitalize(fault.kind)} ${fault.id}</h2><dl>${fact("What", fault.description)}${fact("From", formatTime(fault.from * 1e9))}${fact("Lasted", formatDuration((fault.to - fault.from) * 1000))}
-${fact("Took effect", fault.isEffective === null ? "not recorded" : fault.isEffective ? "yes" : "no")}${fault.evidence === "" ? EMPTY_HTML : fact("Evidence", fault.evidence)}
+${fact("Took effect", fault.isEffective === null ? "not recorded" : yesOrNo)}${fault.evidence === "" ? EMPTY_HTML : fact("Evidence", fault.evidence)}
 ${fact("Meanwhile", `${countText(fault.operations, "operation")}${stale === 0 ? "" : `, ${countText(stale, "stale read")}`}`)}
 ${OPERATION_KINDS.filter((kind) => payload.outages[kind] !== null).map((kind) => {
   const [outage, recovery] = listImpact(fault.impact[kind]);
@@ -92,10 +93,14 @@ const renderList = (view: View, { operations }: PanelData): Html => {
     if (listed.length < LISTED_MAX) listed.push(i);
   }
   return html`<h2>${countText(count, "operation")} in view</h2><p class="note">${count > LISTED_MAX ? `The first ${LISTED_MAX}. Zoom in or filter to narrow them down.` : "Zoom or filter the timeline to change this list."}</p>
-<table><thead><tr><th>Start</th><th>Client</th><th>Operation</th><th>Took</th></tr></thead><tbody>${listed.map(
-    (i) =>
-      html`<tr class="${staleMs[i]! > 0 ? "stale" : ""}"><td><button type="button" data-operation="${invoked[i]!}">${formatTime(start[i]! * 1e9, 4)}</button></td><td>${process[i]!}</td><td>${keys[key[i]!] ?? ""} ${operations.text(i)}</td><td>${outcome[i] === 1 ? "failed" : outcome[i] === 2 ? "unknown" : formatDuration(duration[i]! * 1000)}</td></tr>`,
-  )}</tbody></table>`;
+<table><thead><tr><th>Start</th><th>Client</th><th>Operation</th><th>Took</th></tr></thead><tbody>${listed.map((i) => {
+    let shownOutcome: string;
+    if (outcome[i] === 1) shownOutcome = "failed";
+    else if (outcome[i] === 2) shownOutcome = "unknown";
+    else shownOutcome = formatDuration(duration[i]! * 1000);
+
+    return html`<tr class="${staleMs[i]! > 0 ? "stale" : ""}"><td><button type="button" data-operation="${invoked[i]!}">${formatTime(start[i]! * 1e9, 4)}</button></td><td>${process[i]!}</td><td>${keys[key[i]!] ?? ""} ${operations.text(i)}</td><td>${shownOutcome}</td></tr>`;
+  })}</tbody></table>`;
 };
 
 /** What stale reads have in common, compared with all reads in view. */

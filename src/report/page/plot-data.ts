@@ -14,8 +14,10 @@ import type { View } from "./view.js";
 type Range = Pick<View, "from" | "to" | "only">;
 
 /** Index into OUTCOMES. */
-const outcomeOf = ({ outcome, isRejected }: Operations, i: number): number =>
-  outcome[i] === 0 ? 0 : isRejected[i] === 1 ? 1 : outcome[i]! + 1;
+const outcomeOf = ({ outcome, isRejected }: Operations, i: number): number => {
+  if (outcome[i] === 0) return 0;
+  return isRejected[i] === 1 ? 1 : outcome[i]! + 1;
+};
 const NOT_SENT = 4;
 
 /** Calls `visit` for the measured operations that pass the filter and may overlap the range. */
@@ -117,13 +119,16 @@ export function listPoints(
   // Failures are drawn last and larger, so that successes do not cover them.
   return [...cells.values()]
     .sort((a, b) => a.outcome - b.outcome)
-    .map(({ at, ms, outcome, count }) => ({
-      at,
-      ms,
-      outcome: OUTCOMES[outcome]!.name,
-      size: outcome > 1 ? 44 : isSparse ? 18 : 9,
-      opacity: outcome > 1 || isSparse ? 0.85 : 0.3 + (0.55 * Math.log(count)) / Math.log(most),
-    }));
+    .map(({ at, ms, outcome, count }) => {
+      const usualSize = isSparse ? 18 : 9;
+      return {
+        at,
+        ms,
+        outcome: OUTCOMES[outcome]!.name,
+        size: outcome > 1 ? 44 : usualSize,
+        opacity: outcome > 1 || isSparse ? 0.85 : 0.3 + (0.55 * Math.log(count)) / Math.log(most),
+      };
+    });
 }
 
 const WINDOW_PX = 14;

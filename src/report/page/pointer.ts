@@ -97,7 +97,9 @@ const listenToOverview = ({ seconds, view, zoomTo, pan }: PointerOptions): void 
     overview.setPointerCapture(pointerId);
     const { from, to } = view();
     const [time, near] = [timeAt(offsetX), timeAt(10)];
-    handle = Math.abs(time - from) < near ? "from" : Math.abs(time - to) < near ? "to" : "window";
+    if (Math.abs(time - from) < near) handle = "from";
+    else if (Math.abs(time - to) < near) handle = "to";
+    else handle = "window";
     last = time;
     if (handle === "window" && (time < from || time > to)) pan(time - (from + to) / 2);
   });

@@ -76,7 +76,10 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
       html`${count < 2 ? null : html`<button type="button" data-step="-1" aria-label="Previous violation">‹</button>${view.violation + 1} of ${count}<button type="button" data-step="1" aria-label="Next violation">›</button>`}`,
     );
     const groups = ROWS.filter(([kind]) => {
-      const names = kind === "node" ? operations.nodes : kind === "key" ? operations.keys : null;
+      let names: readonly string[] | null = null;
+      if (kind === "node") names = operations.nodes;
+      else if (kind === "key") names = operations.keys;
+
       return names === null || (names.length > 2 && names.length <= ROWS_MAX);
     });
     fill(
@@ -208,7 +211,11 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
 
   const plot = element("plot") as HTMLCanvasElement;
   const stepFrom = (position: number, direction: number): void => {
-    const column = view.rows === "client" ? operations.thread : view.rows === "node" ? operations.node : operations.key;
+    let column: Uint32Array;
+    if (view.rows === "client") column = operations.thread;
+    else if (view.rows === "node") column = operations.node;
+    else column = operations.key;
+
     for (let i = position + direction; i >= 0 && i < operations.count; i += direction)
       if (column[i] === column[position]) return select(i);
   };
@@ -259,8 +266,10 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     zoomTo,
     zoom,
     pan: (by) => change(clampRange(view.from + by, view.to + by, payload.seconds)),
-    choose: (hit) =>
-      hit === null || "text" in hit ? select(null) : "fault" in hit ? selectFault(hit.fault.id) : select(hit.operation),
+    choose: (hit) => {
+      if (hit === null || "text" in hit) return select(null);
+      return "fault" in hit ? selectFault(hit.fault.id) : select(hit.operation);
+    },
     describe: (hit) => {
       if (hit === null) return null;
       if ("text" in hit) return hit.text.split("\n").map(escapeInvisible).join("\n");

@@ -160,8 +160,12 @@ export class Timeline {
 
   #assignRows({ rows }: View): void {
     const { count, thread, threads, node, nodes, key, keys, start, duration } = this.#operations;
-    const [column, names] =
-      rows === "node" ? [node, nodes.slice(1)] : rows === "key" ? [key, keys.slice(1)] : [thread, threads.map(String)];
+    let grouping: [Uint32Array, string[]];
+    if (rows === "node") grouping = [node, nodes.slice(1)];
+    else if (rows === "key") grouping = [key, keys.slice(1)];
+    else grouping = [thread, threads.map(String)];
+
+    const [column, names] = grouping;
     this.#rowNames = names;
     // Number 0 of a text column stands for none.
     this.#rowOf = rows === "client" ? column : column.map((each) => each - 1);
@@ -210,12 +214,10 @@ export class Timeline {
         return [button];
       });
     };
-    const kind =
-      this.#rowOf === this.#operations.thread
-        ? "client"
-        : this.#rowNames[0] === this.#operations.nodes[1]
-          ? "node"
-          : "key";
+    let kind: "client" | "node" | "key" = "key";
+    if (this.#rowOf === this.#operations.thread) kind = "client";
+    else if (this.#rowNames[0] === this.#operations.nodes[1]) kind = "node";
+
     return [...named("operations", kind, this.#rowNames), ...named("nodes", "node", this.#payload.nodes)];
   }
 
@@ -309,7 +311,9 @@ export class Timeline {
       context.fillStyle = this.#colour("line");
       context.fillRect(at - 0.5, AXIS - 6, 1, this.#height);
       context.fillStyle = this.#colour("dim");
-      context.textAlign = at < 16 ? "left" : at > this.#width - 24 ? "right" : "center";
+      if (at < 16) context.textAlign = "left";
+      else if (at > this.#width - 24) context.textAlign = "right";
+      else context.textAlign = "center";
       context.fillText(`${(i * step).toFixed(digits)} s`, at, 8);
     }
     context.textAlign = "left";
@@ -346,15 +350,12 @@ export class Timeline {
       }
       const row = this.#rowOf[i]!;
       if (row >= rows) continue;
-      const level = !isIn
-        ? FILTERED
-        : stale > 0 || isProof[i] === 1
-          ? WRONG
-          : outcome[i] === 2
-            ? UNKNOWN
-            : isRead[i] === 1 || outcome[i] === FAILED
-              ? UNREMARKABLE
-              : WRITTEN;
+      let level: number = WRITTEN;
+      if (!isIn) level = FILTERED;
+      else if (stale > 0 || isProof[i] === 1) level = WRONG;
+      else if (outcome[i] === 2) level = UNKNOWN;
+      else if (isRead[i] === 1 || outcome[i] === FAILED) level = UNREMARKABLE;
+
       if (length * perSecond >= 3) wide.push(i, level);
       else {
         const pixel = (row * tracks + this.#tracks[i]!) * pixels + Math.max(0, Math.min(pixels - 1, Math.floor(at)));
@@ -413,17 +414,13 @@ export class Timeline {
   ): void {
     const { operation: i, level, left, width, y, height: room } = bar;
     const height = width < 12 && level < UNKNOWN ? Math.max(1.5, room * 0.4) : Math.max(1.5, room - 1);
-    const colour = this.#colour(
-      level === WRONG
-        ? "bad"
-        : level === UNKNOWN
-          ? "warn"
-          : level === WRITTEN && width >= 12
-            ? "write"
-            : level === FILTERED
-              ? "line"
-              : "quiet",
-    );
+    let colourName: "write" | "quiet" | "bad" | "warn" | "line" = "quiet";
+    if (level === WRONG) colourName = "bad";
+    else if (level === UNKNOWN) colourName = "warn";
+    else if (level === WRITTEN && width >= 12) colourName = "write";
+    else if (level === FILTERED) colourName = "line";
+
+    const colour = this.#colour(colourName);
     const isFilled = level > UNREMARKABLE || width < 12;
     context.beginPath();
     context.roundRect(left + 0.5, y + (room - height) / 2, Math.max(1.5, width - 1), height, Math.min(3, height / 3));
@@ -440,7 +437,8 @@ export class Timeline {
       text,
       text.startsWith("txn") ? "" : (text.split(" ").at(-1) ?? ""),
     ].find((each) => context.measureText(each).width <= space);
-    context.fillStyle = this.#colour(isFilled ? "on" : level === FILTERED ? "dim" : "ink");
+    const unfilledColour = level === FILTERED ? "dim" : "ink";
+    context.fillStyle = this.#colour(isFilled ? "on" : unfilledColour);
     if (fitting !== undefined) context.fillText(fitting, Math.max(left, 0) + 5, y + room / 2 + 0.5);
   }
 

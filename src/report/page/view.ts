@@ -53,16 +53,12 @@ export const readAddress = (hash: string, { seconds, violations, find }: Bounds)
   const only = Object.fromEntries(
     (["client", "node", "key"] as const).flatMap((kind) => (values.has(kind) ? [[kind, values.get(kind) ?? ""]] : [])),
   );
+  const selectedFault: Selection = fault === null ? null : { kind: "fault", id: fault };
   return {
     ...(to > from ? clampRange(from, to, seconds) : { from: 0, to: seconds }),
     rows: rows === "node" || rows === "key" ? rows : "client",
     only,
-    selected:
-      operation !== null
-        ? { kind: "operation", position: operation }
-        : fault === null
-          ? null
-          : { kind: "fault", id: fault },
+    selected: operation !== null ? { kind: "operation", position: operation } : selectedFault,
     violation: Math.max(0, Math.min(violations - 1, Number(values.get("violation") ?? 1) - 1 || 0)),
     tab: tab ?? "why",
   };

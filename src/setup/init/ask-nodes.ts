@@ -105,12 +105,13 @@ export function chooseNodes(answers: readonly NodeAnswers[], chosen: ServingNode
   const readers = listWith(asked, "read", "ok", "failed", "behind");
   const isLeader = readers.length === 1 && listWith(asked, "write", "ok").includes(readers[0]!);
   const isAll = readers.length === asked.length || readers.length === 0;
-  const { clientNodes = isAll ? undefined : isLeader ? "leader" : readers } = chosen;
+  const someNodes = isLeader ? "leader" : readers;
+  const { clientNodes = isAll ? undefined : someNodes } = chosen;
   const clients = keepNodes(answers, clientNodes);
   const hasFailed = clientNodes !== "leader" && listWith(clients, "write", "failed").length > 0;
   const hasFollowers = clientNodes === "leader" || listWith(clients, "write", "refused").length > 0;
-  const { writeNodes = hasFailed ? listWith(clients, "write", "ok", "failed") : hasFollowers ? "leader" : undefined } =
-    chosen;
+  const leaderIfAny = hasFollowers ? "leader" : undefined;
+  const { writeNodes = hasFailed ? listWith(clients, "write", "ok", "failed") : leaderIfAny } = chosen;
   return { ...(clientNodes && { clientNodes }), ...(writeNodes && { writeNodes }) };
 }
 
@@ -149,8 +150,10 @@ export function describeAnswers(answers: readonly NodeAnswers[], definition: Dat
       clientNodes === "leader" ? [] : listWith(keepNodes(answers, f === "read" ? clientNodes : writeNodes), f, kind);
     return nodes.length === 0 ? [] : `FINDING: ${text} ${nodes.join(", ")}`;
   });
-  const format = (nodes: ServingNodes["clientNodes"]): string =>
-    nodes === undefined ? "every node" : nodes === "leader" ? "the current leader" : nodes.join(", ");
+  const format = (nodes: ServingNodes["clientNodes"]): string => {
+    if (nodes === undefined) return "every node";
+    return nodes === "leader" ? "the current leader" : nodes.join(", ");
+  };
   const isPartial = clientNodes === "leader" || keepNodes(answers, clientNodes).length < answers.length;
   return [
     ...formatTable([["node", "write", "read"], ...rows]),

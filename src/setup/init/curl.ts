@@ -277,7 +277,10 @@ export function markRequests(
     let next = 0;
     return mapSlots(request, () => new Map(names).get(next++) ?? null);
   };
-  return mapPasted(lines, (line, f) => (f === "read" ? read : f === "write" ? write : readOther(f, line)));
+  return mapPasted(lines, (line, f) => {
+    if (f === "read") return read;
+    return f === "write" ? write : readOther(f, line);
+  });
 }
 
 const toTemplate = ({ method, path, headers, body }: CurlRequest, usualMethod: string): HttpRequest => ({

@@ -34,7 +34,11 @@ export function writeProject(dir: string, suite: string, workflow: string | null
   const path = source?.startsWith("file:") === true ? source.slice("file:".length) : null;
   const isArchive = path !== null && statSync(resolve(dir, path), { throwIfNoEntry: false })?.isFile() === true;
   const isOutside = path !== null && relative(dir, resolve(dir, path)).startsWith("..");
-  const archive = !isArchive ? null : isOutside ? basename(path) : relative(dir, resolve(dir, path));
+  let archive: string | null;
+  if (!isArchive) archive = null;
+  else if (isOutside) archive = basename(path);
+  else archive = relative(dir, resolve(dir, path));
+
   if (workflow !== null && isArchive && isOutside) {
     copyFileSync(resolve(dir, path), join(dir, basename(path)));
     done.push(`copied ${path} to ${show(basename(path))}`);

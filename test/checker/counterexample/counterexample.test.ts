@@ -17,7 +17,8 @@ function judge(part: readonly Operation[]): "legal" | "illegal" | "incomplete" {
   const incomplete = part.some(
     (op) => op.f !== "write" && !written.has(op.f === "cas" ? (op.value as [unknown, unknown])[0] : op.result),
   );
-  return incomplete ? "incomplete" : bruteForce(part) ? "legal" : "illegal";
+  if (incomplete) return "incomplete";
+  return bruteForce(part) ? "legal" : "illegal";
 }
 
 test("counterexamples of random histories are illegal, made of real operations, and small", () => {

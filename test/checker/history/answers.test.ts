@@ -41,8 +41,10 @@ test("a dequeue's -1 is empty for the built-in checkers, and stays -1 for a user
   const model = defineModel<readonly unknown[]>({
     name: "queue",
     init: [],
-    step: (queue, { f, value, result }) =>
-      f === "enqueue" ? [...queue, value] : result === (queue[0] ?? -1) ? queue.slice(1) : INCONSISTENT,
+    step: (queue, { f, value, result }) => {
+      if (f === "enqueue") return [...queue, value];
+      return result === (queue[0] ?? -1) ? queue.slice(1) : INCONSISTENT;
+    },
   });
   const read = readHistory(text);
   if (!read.ok) throw new Error(text);

@@ -109,7 +109,10 @@ export const FORMATS: { readonly [name: string]: Format } = {
       "client,f,value,type,result,start,end",
       ...callsOf(registers(draw)).map(({ begin, end }) =>
         [begin.process, begin.f, begin.value, end?.type ?? "info", end?.value ?? null, begin.index, end?.index ?? null]
-          .map((cell) => (cell === null ? "" : typeof cell === "object" ? `"${JSON.stringify(cell)}"` : `${cell}`))
+          .map((cell) => {
+            if (cell === null) return "";
+            return typeof cell === "object" ? `"${JSON.stringify(cell)}"` : `${cell}`;
+          })
           .join(","),
       ),
     ],

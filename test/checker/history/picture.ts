@@ -59,4 +59,7 @@ function operationOf(name: string): { f: string; key: string | null; argument: J
   return { f: "cas", key, argument: pair, result: pair };
 }
 
-const valueOf = (text: string): Json => (text === "_" ? null : /^\d+$/.test(text) ? Number(text) : text);
+const valueOf = (text: string): Json => {
+  if (text === "_") return null;
+  return /^\d+$/.test(text) ? Number(text) : text;
+};

@@ -298,9 +298,8 @@ describe("a truncated line", () => {
       // A last line without a newline is complete if it ends with a brace.
       const atEnd = cut === 0 || bytes[cut - 1] === 0x0a || bytes[cut - 1] === 0x7d;
       expect(read.truncated, `cut at ${cut}`).toBe(!atEnd);
-      expect(read.history.operations.length, `cut at ${cut}`).toBe(
-        cut < first - 1 ? 0 : cut < bytes.length - 1 ? 1 : 2,
-      );
+      const completeLines = cut < bytes.length - 1 ? 1 : 2;
+      expect(read.history.operations.length, `cut at ${cut}`).toBe(cut < first - 1 ? 0 : completeLines);
     }
   });
 

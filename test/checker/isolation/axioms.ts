@@ -164,7 +164,11 @@ const readsOf = (
     if (f === "w") own.set(name, [value]);
     else if (f === "append") own.set(name, [...(own.get(name) ?? []), value]);
     else {
-      let seen: readonly unknown[] = Array.isArray(value) ? value : value === null ? [] : [value];
+      let seen: readonly unknown[];
+      if (Array.isArray(value)) seen = value;
+      else if (value === null) seen = [];
+      else seen = [value];
+
       const mine = own.get(name) ?? [];
       const ends = mine.length > 0 && mine.every((each, i) => each === seen[seen.length - mine.length + i]);
       if (ends && f !== "append" && history.workload === "rw-register") continue;

@@ -29,7 +29,11 @@ function classify(history: TxnHistory | null, { options, expected }: Row["checks
     return "single anomalies are forbidden";
   if (history === null) return "the file is refused";
   const { status, details } = check(history, { consistency: models });
-  const elle = expected.valid === true ? "valid" : expected.valid === false ? "invalid" : expected.valid;
+  let elle: "valid" | "unknown" | "invalid" | "error" | "timeout";
+  if (expected.valid === true) elle = "valid";
+  else if (expected.valid === false) elle = "invalid";
+  else elle = expected.valid;
+
   if (elle === status) return "same verdict";
   if (elle === "error" || elle === "timeout") return "Elle fails";
   if (history.hasRepeats) return "values are not unique";

@@ -44,7 +44,10 @@ test("lost appends are exactly those that are missing in all last reads", () => 
     const lines = Array.from({ length: count }, (_, i): Line => {
       const [a, b] = [places[2 * i]!, places[2 * i + 1]!];
       const when = { invoked: Math.min(a, b), completed: Math.max(a, b) };
-      const type = draws.chance(0.8) ? "ok" : draws.chance(0.5) ? "info" : "fail";
+      let type: "ok" | "fail" | "info" = "fail";
+      if (draws.chance(0.8)) type = "ok";
+      else if (draws.chance(0.5)) type = "info";
+
       if (draws.chance(0.5)) return { f: "append", value: i, ...when, type };
       const value = Array.from({ length: count }, (_, element) => element).filter(() => draws.chance(0.5));
       return { f: "r", value, ...when, type };

@@ -83,7 +83,10 @@ const planTransactions = (draws: Draws, workload: TransactionWorkload): readonly
       const key = keys[draws.below(keys.length)]!;
       return draws.chance(0.5) ? [write, key, ++value] : ["r", key, null];
     });
-    const type = draws.chance(0.08) ? "info" : draws.chance(0.04) ? "fail" : "ok";
+    let type: "ok" | "fail" | "info" = "ok";
+    if (draws.chance(0.08)) type = "info";
+    else if (draws.chance(0.04)) type = "fail";
+
     txns.push({ process: draws.below(processes), type, mops });
   }
   return txns.map((txn) => ({ ...txn, mops: txn.type === "ok" ? fillReads(draws, txn, txns, write) : txn.mops }));

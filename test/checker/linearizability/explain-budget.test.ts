@@ -27,9 +27,11 @@ function countCalls(history: History): { readonly status: string; readonly calls
   const model = defineModel<number>({
     name: "counter",
     init: 0,
-    step: (count, { f, result }: Operation) => (
-      calls++, f === "write" ? count + 1 : result === count ? count : INCONSISTENT
-    ),
+    step: (count, { f, result }: Operation) => {
+      calls++;
+      if (f === "write") return count + 1;
+      return result === count ? count : INCONSISTENT;
+    },
     readonly: ({ f }) => (calls++, f === "read"),
     partition: ({ key }) => key,
   });

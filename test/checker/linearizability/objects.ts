@@ -42,7 +42,9 @@ export const SIMULATED: { readonly [name in Exclude<ModelName, "register" | "cas
       let text = "";
       return (f, value) => {
         if (f === "get") return text;
-        text = f === "delete" ? "" : f === "put" ? (value as string) : text + (value as string);
+        if (f === "delete") text = "";
+        else if (f === "put") text = value as string;
+        else text = text + (value as string);
         return value;
       };
     },
@@ -91,8 +93,10 @@ export const SIMULATED: { readonly [name in Exclude<ModelName, "register" | "cas
     request: (draw, values) => ({ f: pick(draw, ["add", "remove", "contains"]), value: values() }),
     make: () => {
       const held = new Set<Json>();
-      return (f, value) =>
-        f === "add" ? !held.has(value) && !!held.add(value) : f === "remove" ? held.delete(value) : held.has(value);
+      return (f, value) => {
+        if (f === "add") return !held.has(value) && !!held.add(value);
+        return f === "remove" ? held.delete(value) : held.has(value);
+      };
     },
   },
   queue: container("enqueue", "dequeue", () => 0),
@@ -167,8 +171,9 @@ export function randomObjectEvents(draw: Draw, name: keyof typeof SIMULATED, sha
       // A transaction keeps its steps, and reads a value of any step so far.
       const misread = (step: Json[]) =>
         step[0] === "read" ? step.with(2, pick(draw, seen.flat() as Json[][])[2]!) : step;
-      op.result =
-        op.f === "txn" ? (op.result as Json[][]).map(misread) : op.result === "refused" ? null : pick(draw, seen);
+      if (op.f === "txn") op.result = (op.result as Json[][]).map(misread);
+      else if (op.result === "refused") op.result = null;
+      else op.result = pick(draw, seen);
     }
     if (op.result !== "refused") results.push(op.result);
   };

@@ -19,7 +19,8 @@ test("every order found is legal, and if there is one, it is nearly always found
     const found = registersIn(columnsOf(pairEvents(events))).every(findsOrder);
     if (found && !legal)
       expect.fail(`seed ${seed}, round ${round}\n${events.map((e) => JSON.stringify(e)).join("\n")}`);
-    seen[found ? "found" : legal ? "missed" : "none"]++;
+    const whenNotFound = legal ? "missed" : "none";
+    seen[found ? "found" : whenNotFound]++;
   }
   expect(seen.none).toBeGreaterThan(rounds(400));
   expect(seen.found).toBeGreaterThan(rounds(400));

@@ -273,7 +273,10 @@ describe("a model that cannot be trusted is refused:", () => {
       checkLinearizable(history, { model: defineModel({ name: "m", ...spec }) });
 
   test("it changes its state and changes it back", () => {
-    const step = (set: Set<Json>, { f }: Operation) => (f === "add" ? set.add(1) : set.delete(1) ? set : INCONSISTENT);
+    const step = (set: Set<Json>, { f }: Operation) => {
+      if (f === "add") return set.add(1);
+      return set.delete(1) ? set : INCONSISTENT;
+    };
     expect(check({ init: new Set<Json>(), step })).toThrow("changed a state");
   });
 

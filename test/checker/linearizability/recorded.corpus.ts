@@ -231,8 +231,11 @@ function objectHistory({ events, model }: ObjectRow): History {
     if (!("s" in event)) return [];
     const [first = null, second] = event.args;
     const takes = ["deq", "pop", "poll", "peek"].includes(event.f);
-    const answer =
-      model === "semaphore" ? first === 1 : second === undefined ? (first === -1 ? null : first) : second === 1;
+    let answer: number | boolean | null;
+    if (model === "semaphore") answer = first === 1;
+    else if (second === undefined) answer = first === -1 ? null : first;
+    else answer = second === 1;
+
     const value = takes || model === "semaphore" ? null : first;
     return [
       { process: event.p, f: nameOf(event.f), value, result: answer, from: event.s, to: event.e, type: "ok" as const },

@@ -70,7 +70,8 @@ test("without late effects, a search finds an order exactly if each timeout can 
     if (sample === null || timely === null) continue;
     const isFound = new Search(timely).run(1e6) === "valid";
     const isLegal = bruteForce(sample.operations);
-    counts[isFound ? "timely" : isLegal ? "late" : "invalid"]++;
+    const whenNotFound = isLegal ? "late" : "invalid";
+    counts[isFound ? "timely" : whenNotFound]++;
     expect(isFound, `seed ${SEED}, round ${round}`).toBe(isLegal && hasTimelyOrder(sample.operations));
   }
   expect(Math.min(...Object.values(counts))).toBeGreaterThan(rounds(20));
@@ -80,7 +81,10 @@ test("timeouts that never took effect do not keep a user's model from passing, a
   const model = defineModel<number>({
     name: "sum",
     init: 0,
-    step: (sum, { f, value, result }) => (f === "grow" ? sum + Number(value) : result === sum ? sum : INCONSISTENT),
+    step: (sum, { f, value, result }) => {
+      if (f === "grow") return sum + Number(value);
+      return result === sum ? sum : INCONSISTENT;
+    },
   });
   const check = (timeouts: number, seen: number) => {
     const lost = Array.from({ length: timeouts }, (_, i) =>

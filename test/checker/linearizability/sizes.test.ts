@@ -24,7 +24,10 @@ function eventsOf(name: ModelName, draw: () => number, round: number): OpEvent[]
   }
   // The order of concurrent insertions is unknown until the elements are read, so the search grows exponentially. In long
   // histories of strings and counters, proving that an operation is not needed can exceed the step budget.
-  const operations = CONTAINERS.has(name) ? 16 : name === "kv" || name === "counter" ? 20 : 30;
+  let operations = 30;
+  if (CONTAINERS.has(name)) operations = 16;
+  else if (name === "kv" || name === "counter") operations = 20;
+
   const shape = { processes: operations === 16 ? 4 : 5, operations, values, info, wrong: 0.06 };
   return randomObjectEvents(draw, name, shape);
 }

@@ -28,11 +28,16 @@ function check(step: Step | "queue", ...calls: readonly Call[]) {
   return checkLinearizable(pairEvents(events), { model });
 }
 
-const ignoresAnswerOfFill: Step = (level, { f, value, result }) =>
-  f === "fill" ? value : result === level ? level : INCONSISTENT;
+const ignoresAnswerOfFill: Step = (level, { f, value, result }) => {
+  if (f === "fill") return value;
+  return result === level ? level : INCONSISTENT;
+};
 
 test("a model that takes the value for the result is told so", () => {
-  const step: Step = (level, { f, value }) => (f === "fill" ? value : value === level ? level : INCONSISTENT);
+  const step: Step = (level, { f, value }) => {
+    if (f === "fill") return value;
+    return value === level ? level : INCONSISTENT;
+  };
   expect(() => check(step, ["fill", 3, null], ["level", null, 3])).toThrow(
     "the model tank looks for the result of level in op.value, which is its argument (null): use op.result (3)",
   );

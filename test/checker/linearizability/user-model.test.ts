@@ -94,7 +94,10 @@ test("a step that rejects with false or undefined is an error, but such states a
     const model = defineModel<unknown>({
       name: "cell",
       init: null,
-      step: (state, op) => (op.f === "write" ? op.value : op.result === state ? state : rejection),
+      step: (state, op) => {
+        if (op.f === "write") return op.value;
+        return op.result === state ? state : rejection;
+      },
     });
     const text = [
       { f: "write", value: written, start: 0, end: 1 },

@@ -116,8 +116,15 @@ export const randomHistory = (seed: number, options: RandomOptions): History => 
     begun++;
     const kind = draw();
     const readShare = options.readShare ?? 0.5;
-    const f = kind < readShare ? "read" : kind < readShare + options.casShare ? "cas" : "write";
-    const value = f === "read" ? null : f === "write" ? newValue() : [null, newValue()];
+    let f: "read" | "write" | "cas" = "write";
+    if (kind < readShare) f = "read";
+    else if (kind < readShare + options.casShare) f = "cas";
+
+    let value: number | (number | null)[] | null;
+    if (f === "read") value = null;
+    else if (f === "write") value = newValue();
+    else value = [null, newValue()];
+
     if (f !== "read") written.push(f === "write" ? value : (value as Json[])[1]!);
     open.set(slot, { from: index++, f, value, applied: false });
   };

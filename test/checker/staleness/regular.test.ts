@@ -76,7 +76,12 @@ test("random histories match the definition, and atomic implies regular implies 
     expect(safe, JSON.stringify(random.operations)).toBe(byDefinition(random, "safe"));
     expect(!atomic || regular).toBe(true);
     expect(!regular || safe).toBe(true);
-    tally[atomic ? "atomic" : regular ? "regular" : safe ? "safe" : "none"]++;
+    let strongest: "atomic" | "regular" | "safe" | "none" = "none";
+    if (atomic) strongest = "atomic";
+    else if (regular) strongest = "regular";
+    else if (safe) strongest = "safe";
+
+    tally[strongest]++;
   }
   console.log(tally);
   expect(Math.min(...Object.values(tally))).toBeGreaterThan(rounds(20));

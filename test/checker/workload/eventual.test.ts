@@ -56,7 +56,10 @@ const counting = (seed: number): History => {
     const delta = Math.floor(draws() * 11) - 5;
     const outcome = draws();
     if (outcome < 0.7 || draws() < 0.5) sum += outcome < 0.9 ? delta : 0;
-    const end = outcome < 0.7 ? "ok" : outcome < 0.9 ? "info" : "fail";
+    let end: "ok" | "fail" | "info" = "fail";
+    if (outcome < 0.7) end = "ok";
+    else if (outcome < 0.9) end = "info";
+
     return [
       [process, "invoke", "add", delta],
       [process, end, "add", delta],

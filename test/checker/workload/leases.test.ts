@@ -108,7 +108,10 @@ function drawHolder(random: () => number, startMs: number, [grant, step, end]: r
     nowMs = from + 0.01 + 120 * random() ** 4;
     return { f, from, to: nowMs, type };
   };
-  const outcome = (): Call["type"] => (random() < 0.8 ? "ok" : random() < 0.5 ? "fail" : "info");
+  const outcome = (): Call["type"] => {
+    if (random() < 0.8) return "ok";
+    return random() < 0.5 ? "fail" : "info";
+  };
   return [
     next(grant!, "ok"),
     ...Array.from({ length: Math.floor(4 * random()) }, () => next(step!, outcome())),
@@ -161,11 +164,18 @@ test("jobs are invalid exactly if one is lost, was never added, or has two worke
   const counts = new VerdictCounts();
   for (let round = 0; round < rounds(4000); round++) {
     const random = draws(seed + round);
-    const jobs = [1, 2].map((job) => ({
-      job,
-      added: random() < 0.8 ? ("ok" as const) : random() < 0.7 ? ("info" as const) : ("fail" as const),
-      workers: [0, 1].map((i) => drawHolder(random, 1 + 250 * i, ["take", "renew", "complete"])),
-    }));
+    const jobs = [1, 2].map((job) => {
+      let added: "ok" | "fail" | "info";
+      if (random() < 0.8) added = "ok" as const;
+      else if (random() < 0.7) added = "info" as const;
+      else added = "fail" as const;
+
+      return {
+        job,
+        added,
+        workers: [0, 1].map((i) => drawHolder(random, 1 + 250 * i, ["take", "renew", "complete"])),
+      };
+    });
     const calls = jobs.flatMap(({ job, added, workers }) => [
       enqueue(job, added),
       ...workers.flatMap((own, i) => workOn(job, 2 * job + i, own)),

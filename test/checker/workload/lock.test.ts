@@ -98,7 +98,9 @@ const isPossible = (holders: readonly Holder[], fencing: boolean): boolean =>
     return order.every(([asked, granted, released, token]) => {
       const start = Math.max(freeAt, asked);
       if (start > granted || (fencing && token !== null && token <= highest)) return false;
-      const end = released === null ? asked + 90 : fencing ? Math.min(released, asked + 90) : released;
+      let end = released ?? asked + 90;
+      if (fencing) end = Math.min(end, asked + 90);
+
       [freeAt, highest] = [Math.max(start, end), token ?? highest];
       return true;
     });

@@ -53,8 +53,10 @@ const bounds = ({ operations }: History, read: Operation): readonly [number, num
   return [Math.min(...sums), Math.max(...sums)];
 };
 
-const step = (sum: number, op: Operation): readonly number[] =>
-  op.f === "add" ? [sum + (op.value as number)] : op.type === "info" || op.result === sum ? [sum] : [];
+const step = (sum: number, op: Operation): readonly number[] => {
+  if (op.f === "add") return [sum + (op.value as number)];
+  return op.type === "info" || op.result === sum ? [sum] : [];
+};
 
 for (const [name, check, signs] of [
   ["counter", checkCounter, false],
@@ -130,7 +132,10 @@ test("bank: a read is valid exactly if transfers can lead to it", () => {
     const negative = draws() < 0.5;
     const read = [0, 1, 2].map(() => Math.floor(draws() * 5) - (draws() < 0.2 ? 2 : 0));
     if (draws() < 0.6) read[2] = 4 - read[0]! - read[1]!;
-    const names = draws() < 0.1 ? ["a", "b", "d"] : draws() < 0.1 ? ["a", "b"] : accounts;
+    let names: string[];
+    if (draws() < 0.1) names = ["a", "b", "d"];
+    else names = draws() < 0.1 ? ["a", "b"] : accounts;
+
     const balances = Object.fromEntries(names.map((name, at) => [name, read[at]!]));
     const { status } = checkBank(historyOf([...row(0, "read", null, balances)]), { ...options, negative });
     const possible = spreads(negative ? -10 : 0).some(
@@ -190,7 +195,8 @@ test("unique-ids: invalid exactly if two clients got the same id", () => {
     const got = history.operations.filter(({ type }) => type === "ok");
     const twice = got.some((a) => got.some((b) => a !== b && a.result === b.result));
     answers.add(status);
-    if (status !== (twice ? "invalid" : got.length === 0 ? "unknown" : "valid")) wrong.push({ seed, status });
+    const withoutDuplicate = got.length === 0 ? "unknown" : "valid";
+    if (status !== (twice ? "invalid" : withoutDuplicate)) wrong.push({ seed, status });
   }
   expect(wrong).toEqual([]);
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(750));

@@ -206,7 +206,11 @@ const growing = (seed: number, maxErrorRate: number, same: number): History => {
           return [f, key, amount];
         }
         const added = mopsOf(value).some(([other]) => other === "add");
-        const at = added ? past.at(-1) : draws() < same ? one : moment();
+        let at: ReadonlyMap<Json, number> | undefined;
+        if (added) at = past.at(-1);
+        else if (draws() < same) at = one;
+        else at = moment();
+
         return [f, key, at?.get(key) ?? null];
       });
     },

@@ -49,11 +49,8 @@ const stepOf =
     const without = (i: number): readonly Json[] => items.toSpliced(i, 1);
     const places = [...items.keys()].filter((i) => bag || i === 0);
     if (type === "info") return [items, ...places.map(without)];
-    return result === null
-      ? items.length === 0
-        ? [items]
-        : []
-      : places.filter((i) => items[i] === result).map(without);
+    if (result === null) return items.length === 0 ? [items] : [];
+    return places.filter((i) => items[i] === result).map(without);
   };
 
 test("queue: the verdict agrees with trying all orders", () => {
@@ -66,7 +63,10 @@ test("queue: the verdict agrees with trying all orders", () => {
     const isEmpty = !history.operations.some(
       ({ f, type, result }) => f === "dequeue" && type === "ok" && result !== null,
     );
-    const right = !isLinearizable(history, [], stepOf(false)) ? "invalid" : isEmpty ? "unknown" : "valid";
+    let right: "valid" | "unknown" | "invalid" = "valid";
+    if (!isLinearizable(history, [], stepOf(false))) right = "invalid";
+    else if (isEmpty) right = "unknown";
+
     expect([seed, status]).toEqual([seed, right]);
   }
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(500));

@@ -51,7 +51,12 @@ const isElementLinearizable = (history: History, value: Json): boolean => {
 };
 
 const valuesOf = (history: History): readonly Json[] => [
-  ...new Set(history.operations.flatMap((op) => (op.f === "add" ? [op.value] : isRead(op) ? listOf(op) : []))),
+  ...new Set(
+    history.operations.flatMap((op) => {
+      if (op.f === "add") return [op.value];
+      return isRead(op) ? listOf(op) : [];
+    }),
+  ),
 ];
 
 test("set-full, linearizable: invalid exactly if some element on its own has no linearization", () => {

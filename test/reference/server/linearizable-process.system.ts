@@ -105,7 +105,10 @@ class Run {
       reply = await withTimeout(connection.ask({ op: "cas", key, from, to: value }));
     }
     const completedMs = performance.now();
-    const type = reply?.ok ? "ok" : reply?.error === "mismatch" ? "mismatch" : "info";
+    let type: "ok" | "info" | "mismatch" = "info";
+    if (reply?.ok) type = "ok";
+    else if (reply?.error === "mismatch") type = "mismatch";
+
     this.operations.push({ ...op, key, type, invokedMs, completedMs });
     await sleep(8 * this.#draw(`${label} think`));
     return reply === null;

@@ -196,7 +196,10 @@ class Run {
       this.#event(process, "invoke", ops);
       const pending = connection.ask({ op: "txn", ops });
       const reply: Reply | null = await Promise.race([pending, connection.broken, sleep(CLIENT_TIMEOUT_MS)]);
-      const type = reply === null || (!reply.ok && reply.error === "partial") ? "info" : reply.ok ? "ok" : "fail";
+      let type: "ok" | "fail" | "info" = "fail";
+      if (reply === null || (!reply.ok && reply.error === "partial")) type = "info";
+      else if (reply.ok) type = "ok";
+
       this.#event(process, type, reply?.ok ? reply.value : ops);
       if (type === "info") process = this.#processes++;
       if (reply !== null) continue;

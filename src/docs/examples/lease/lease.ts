@@ -12,7 +12,10 @@ const lease = defineModel<Json>({
   name: "lease",
   init: null,
   step(holder, { f, value, type, result }) {
-    const next = f === "acquire" ? (holder ?? value) : f === "release" && holder === value ? null : holder;
+    let next = holder;
+    if (f === "acquire") next = holder ?? value;
+    else if (f === "release" && holder === value) next = null;
+
     return type !== "ok" || result === next ? next : INCONSISTENT;
   },
 });

@@ -58,13 +58,12 @@ test("the table marks claims that hold, lists violated ones, and counts violatio
 });
 
 test("vacuous and unknown runs do not count as valid, but their violations count", () => {
-  const outcomes = MATRIX_FAULTS.map((_, setting) =>
-    setting === 0
-      ? outcome(setting, 0, {}, true)
-      : setting === 1
-        ? outcome(setting, 0, { linearizable: "unknown" })
-        : outcome(setting, 0, { linearizable: "invalid" }, true),
-  );
+  const outcomes = MATRIX_FAULTS.map((_, setting) => {
+    if (setting === 0) return outcome(setting, 0, {}, true);
+    return setting === 1
+      ? outcome(setting, 0, { linearizable: "unknown" })
+      : outcome(setting, 0, { linearizable: "invalid" }, true);
+  });
   const matrix = buildMatrix(ROWS_UNDER_FAULT, outcomes, { seeds: 1 });
   expect(formatMatrixMarkdown(matrix).split("\n")[2]).toContain("? ? **✗1** **✗1** **✗1**");
   expect(matrix.rows[0]!.cells.linearizable[0]).toMatchObject({ judged: 0, vacuous: 1 });

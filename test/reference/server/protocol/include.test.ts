@@ -28,10 +28,11 @@ describe("an included element", () => {
       leader.request({ op: "txn", ops: [include(2)] });
       const done = finish(leader).filter((reply) => reply.ok).length;
       const [held] = replies(leader.read("l"));
+      const weakerResult = isolation === "snapshot-isolation" ? [1] : [2];
       expect([isolation, done, held]).toEqual([
         isolation,
         isolation === "snapshot-isolation" ? 1 : 2,
-        ok(...(isolation === "serializable" ? [1, 2] : isolation === "snapshot-isolation" ? [1] : [2])),
+        ok(...(isolation === "serializable" ? [1, 2] : weakerResult)),
       ]);
     }
   });

@@ -33,7 +33,10 @@ const changeRing =
     const next = (): void => {
       if (sim.nowMs > 1400) return;
       const node = pick(FIVE);
-      const change = !members.includes(node) ? "add" : members.length > 3 ? "remove" : null;
+      let change: "add" | "remove" | null = null;
+      if (!members.includes(node)) change = "add";
+      else if (members.length > 3) change = "remove";
+
       if (change === null) {
         sim.after(1, next);
         return;
