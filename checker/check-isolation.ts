@@ -18,7 +18,8 @@ import {
 } from "./history/transaction-columns.js";
 import { countPassSteps } from "./isolation/choices.js";
 import { type Committed, restrict, withoutMissedRows } from "./isolation/committed.js";
-import { decide, decideAll, type Decision } from "./isolation/decide.js";
+import { decide, decideAll } from "./isolation/decide.js";
+import type { Decision } from "./isolation/decision.js";
 import { derive } from "./isolation/derivation.js";
 import { type Certificate, emptyDetails, type IsolationDetails, type LostAppends } from "./isolation/details.js";
 import { txnsOf } from "./isolation/inferred-anomaly.js";

@@ -10,7 +10,7 @@ export { checkStrongest, strongestConsistency } from "./consistency/strongest.js
 export { drawAnomalyText } from "./counterexample/anomaly-text.js";
 export { drawCounterexample } from "./counterexample/picture.js";
 export { type OpEvent, type FaultEvent, type RunEvent, type HistoryEvent, isOpEvent } from "./history/event.js";
-export type { Problem } from "./history/history-builder.js";
+export type { Problem } from "./history/problems.js";
 export { type Initial, withInitial } from "./history/initial.js";
 export type { RecordFunction } from "./history/mapping.js";
 export type { Operation, History } from "./history/operation.js";

@@ -1,10 +1,7 @@
 /** The faults that a system supports, as plain data. It can be stated before the system exists. */
 
-import type { FaultKind } from "./fault.js";
-import type { Damage } from "./faults/damage.js";
-import type { DiskFailure } from "./faults/disk.js";
-import type { Signal } from "./faults/kill.js";
-import type { CutMode, Distribution, PacketEffects, System } from "./system.js";
+import type { FaultKind } from "./fault-kinds.js";
+import type { CutMode, Distribution, PacketEffects, System, Damage, DiskFailure, Signal } from "./system.js";
 
 /** Limits on the options of faults. An absent list allows every value, unless it says otherwise. */
 export interface FaultLimits {

@@ -4,8 +4,6 @@
  */
 
 import type { JsonObject } from "../checker/base/json.js";
-import type { Damage } from "./faults/damage.js";
-import type { DiskFailure } from "./faults/disk.js";
 
 /** Such as n1. */
 export type NodeName = string;
@@ -255,3 +253,19 @@ export interface CustomFault {
     readonly undo?: () => unknown;
   }>;
 }
+
+/** Damage that a node finds on its disk after a crash. */
+export type Damage =
+  | { readonly kind: "lose-unsynced" }
+  | { readonly kind: "torn" }
+  | { readonly kind: "flip"; readonly bits?: number }
+  | { readonly kind: "truncate"; readonly bytes: number };
+
+/** How a node's disk misbehaves until the fault ends. */
+export type DiskFailure =
+  | { readonly kind: "full" }
+  | { readonly kind: "read-only" }
+  | { readonly kind: "errors"; readonly on: "read" | "write" | "fsync"; readonly probability?: number }
+  | { readonly kind: "slow"; readonly on: "write" | "fsync"; readonly delayMs: number };
+
+export type Signal = "SIGKILL" | "SIGTERM";

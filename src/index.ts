@@ -25,8 +25,8 @@ export {
   type TransactionAccess,
 } from "./database/definition.js";
 export type { LaunchCommand, NodeSpec, ReadyCheck } from "./cluster/launch.js";
-export type { Container } from "./cluster/container/container.js";
-export type { LaunchTemplate, NodeDefinition } from "./cluster/node-definition.js";
+export type { Container } from "./cluster/launch.js";
+export type { LaunchTemplate, NodeDefinition } from "./cluster/launch.js";
 export type { Endpoint } from "./core/endpoint.js";
 export type { HttpRequest, HttpTemplate } from "./database/templates/http.js";
 export type { ReplyPattern } from "./database/templates/template.js";
@@ -38,7 +38,8 @@ export type { CustomOperation } from "./database/database-client.js";
 export { UsageError } from "./core/usage-error.js";
 export type { RunObserver } from "./core/observer.js";
 export type { RunResult } from "./run/result.js";
-export { runTest, type RunTestOptions } from "./config/run-test.js";
+export { runTest } from "./config/run-test.js";
+export type { RunTestOptions } from "./config/run-test-options.js";
 export { defineTest, type Test } from "./config/test.js";
 export type { Workload } from "./workload/workload.js";
 export { workloads } from "./workload/presets.js";

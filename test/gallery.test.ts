@@ -10,7 +10,8 @@ import type { LinearizabilityDetails } from "../checker/linearizability/details.
 import { runCommand } from "../src/cli/run-command.js";
 import { readTestFlags } from "../src/cli/test-options.js";
 import { requireDatabase } from "../src/config/load.js";
-import { requirePlan, withOptions } from "../src/config/plan.js";
+import { withOptions } from "../src/config/loaded-test.js";
+import { requirePlan } from "../src/config/plan.js";
 import { repoRoot, kvtestHere } from "./cli/kvtest.js";
 
 const gallery = join(repoRoot, "runs/gallery");

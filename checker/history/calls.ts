@@ -6,10 +6,20 @@
  */
 
 import { Floats, Ints } from "./growable.js";
-import type { Input } from "./input.js";
-import { ABSENT, HistoryRecord } from "./record.js";
+import type { HistoryBuilder } from "./history-builder.js";
+import { HistoryRecord } from "./history-record.js";
+import type { MicroOperations } from "./micro-operations.js";
+import type { Problems } from "./problems.js";
+import { ABSENT } from "./record-constants.js";
 import { INVOKE, NULL } from "./values.js";
 import { formatCount } from "../base/text.js";
+
+/** The parts of the reader that receive the calls and their problems. */
+interface CallSinks {
+  readonly operations: HistoryBuilder;
+  readonly micro: MicroOperations;
+  readonly problems: Problems;
+}
 
 /** Numbers in the row of a call, see `take`. */
 const WIDTH = 11;
@@ -22,13 +32,13 @@ export class CallTable {
    * events of each operation, invocation and completion in turn, in an order that keeps all. It orders too much.
    */
   strictOrder: Int32Array | null = null;
-  readonly #input: Pick<Input, "operations" | "micro" | "problems">;
+  readonly #input: CallSinks;
   readonly #rows = new Ints();
   readonly #start = new Floats();
   /** Infinity if the call did not end. */
   readonly #end = new Floats();
 
-  constructor(input: Pick<Input, "operations" | "micro" | "problems">) {
+  constructor(input: CallSinks) {
     this.#input = input;
   }
 

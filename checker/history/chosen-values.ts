@@ -3,7 +3,7 @@
 import { answerOf, returnsValue, signatureOf } from "../model/signatures.js";
 import { addTo } from "../base/lists.js";
 import { INFO, OK, type OperationTable, rowsByCompletion } from "./operation-columns.js";
-import { ABSENT } from "./record.js";
+import { ABSENT } from "./record-constants.js";
 import { ADD, NULL } from "./values.js";
 
 /** Takes the answer of an operation that stores its argument, and has none, as that argument. */

@@ -5,8 +5,8 @@
 
 import { accessesByKey, INITIAL_ID, NONE } from "./accesses.js";
 import { canonical } from "./canonical.js";
-import type { Problem } from "./history-builder.js";
 import type { OperationColumns } from "./operation-columns.js";
+import type { Problem } from "./problems.js";
 
 /**
  * Considers all writes and cas that did not fail. Failed ones may be retried with the same value. A cas from a value to

@@ -9,6 +9,9 @@
 
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "../model/signatures.js";
 import type { EventType, Json } from "./event.js";
+import type { HistoryRecord } from "./history-record.js";
+import { Problems } from "./problems.js";
+import { ABSENT } from "./record-constants.js";
 import { describeOtherSteps } from "./transaction-columns.js";
 import { takeChosenValue } from "./chosen-values.js";
 import { CodeNumbers, Keys } from "./elements.js";
@@ -19,7 +22,6 @@ import { type NemesisEvent, faultsOf, runEventsOf } from "./nemesis-events.js";
 import { FAIL, INFO, NO_KEY, OK, OperationTable } from "./operation-columns.js";
 import type { Mapper } from "./mapper.js";
 import { operationNamed } from "./proposals.js";
-import { ABSENT, type HistoryRecord } from "./record.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
 import {
   CAS,
@@ -37,24 +39,6 @@ import {
 } from "./values.js";
 import { DUMP, type History } from "./operation.js";
 import { Pairing } from "./pair.js";
-
-/** A problem of the input. Lines start at 1; 0 stands for the whole file. */
-export interface Problem {
-  readonly line: number;
-  readonly message: string;
-}
-
-const PROBLEMS_MAX = 100;
-
-export class Problems {
-  readonly list: Problem[] = [];
-  count = 0;
-
-  add(line: number, message: string): void {
-    this.count++;
-    if (this.list.length < PROBLEMS_MAX) this.list.push({ line, message });
-  }
-}
 
 /** State of a process without an open operation. */
 const IDLE = -1;

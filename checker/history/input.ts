@@ -1,10 +1,11 @@
 /** The input and output of all format readers. */
 
-import type { HistoryBuilder, Problems } from "./history-builder.js";
+import type { HistoryBuilder } from "./history-builder.js";
 import type { CallTable } from "./calls.js";
 import type { Mapper } from "./mapper.js";
 import type { RecordFunction } from "./mapping.js";
 import type { MicroOperations } from "./micro-operations.js";
+import type { Problems } from "./problems.js";
 import type { RecordReader } from "./record.js";
 import type { Scanner } from "./scanner.js";
 import type { TransactionBuilder } from "./transaction-builder.js";

@@ -8,7 +8,7 @@
 
 import { eachLine, type FormatReader, type Input } from "./input.js";
 import { type JepsenTest, parseJepsenTest } from "./jepsen.js";
-import { ABSENT } from "./record.js";
+import { ABSENT } from "./record-constants.js";
 import { Incomplete, Malformed } from "./scanner.js";
 import { decodeUtf8 } from "./utf8.js";
 import { INVOKE, NEMESIS, TRUE } from "./values.js";

@@ -6,8 +6,9 @@
  */
 
 import { answerOf, returnsValue, type Signature, signatureOf } from "../model/signatures.js";
-import type { Problems } from "./history-builder.js";
+import { type Field, FIELDS, type HistoryRecord, isTime, isType } from "./history-record.js";
 import { type Mapping, type Outcome, patternOf, selects } from "./mapping.js";
+import type { Problems } from "./problems.js";
 import {
   isBookkeeping,
   NUMBERED_OPERATIONS,
@@ -16,7 +17,7 @@ import {
   proposeField,
   proposeOutcome,
 } from "./proposals.js";
-import { ABSENT, type Field, FIELDS, type HistoryRecord, IGNORED, isTime, isType, NESTED, UNUSED } from "./record.js";
+import { ABSENT, IGNORED, NESTED, UNUSED } from "./record-constants.js";
 import { FAIL_WORD, FALSE, INFO_WORD, INVOKE, NEMESIS, NULL, OK_WORD, TRUE, type Values } from "./values.js";
 
 /** A name in the log, and where its values go. */

@@ -5,7 +5,7 @@
  */
 
 import type { Json } from "./event.js";
-import { type Field, FIELDS } from "./record.js";
+import { type Field, FIELDS } from "./history-record.js";
 
 /**
  * What a status, an error or a result says about an operation. `no`: it completed with a negative answer. A read found

@@ -6,7 +6,8 @@
 
 import type { Json } from "./event.js";
 import { Ints } from "./growable.js";
-import { ABSENT, type HistoryRecord } from "./record.js";
+import type { HistoryRecord } from "./history-record.js";
+import { ABSENT } from "./record-constants.js";
 import { CLOSE_LIST, COLON, COMMA, Incomplete, Malformed, OPEN_LIST, QUOTE, Scanner } from "./scanner.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
 import type { TransactionWorkload } from "./transaction-columns.js";

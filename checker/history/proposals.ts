@@ -1,7 +1,7 @@
 /** The names and words from which kvtest proposes a mapping. Every proposal that is used is printed. */
 
+import type { Field } from "./history-record.js";
 import type { Outcome } from "./mapping.js";
-import type { Field } from "./record.js";
 
 type Names = { readonly [field in Field]?: string };
 

@@ -30,11 +30,12 @@ import { Mapper } from "./mapper.js";
 import { parseMapping, type RecordFunction } from "./mapping.js";
 import { findRepeatedValues } from "./distinct-values.js";
 import type { FormatReader, Input } from "./input.js";
-import { HistoryBuilder, type Irregularities, type Problem, Problems } from "./history-builder.js";
+import { HistoryBuilder, type Irregularities } from "./history-builder.js";
 import { LOGGED, LogFormat, MESSAGE } from "./log-format.js";
 import { MicroOperations } from "./micro-operations.js";
 import { countClients, type History } from "./operation.js";
 import { columnsOf, historyOf } from "./operation-columns.js";
+import { type Problem, Problems } from "./problems.js";
 import { RecordReader } from "./record.js";
 import { RecordFormat } from "./record-format.js";
 import { PADDING, Scanner } from "./scanner.js";
@@ -46,7 +47,7 @@ import { decodeLatin1, encodeUtf8 } from "./utf8.js";
 import { Values } from "./values.js";
 import { formatCount } from "../base/text.js";
 
-export type { Problem } from "./history-builder.js";
+export type { Problem } from "./problems.js";
 
 export const FORMATS = {
   json: "JSON",

@@ -1,12 +1,12 @@
 /**
- * One record of a history file, with its fields as codes. It is an event (an operation begins or ends) or a call (a
- * whole operation with both times).
+ * Reads the records of a history file.
  *
  * Records of a file usually have the same fields in the same order. So a field is recognised by comparing its name with
  * the one that followed last time.
  */
 
 import type { Json } from "./event.js";
+import { isType, HistoryRecord, isTime } from "./history-record.js";
 import type { Column, Mapper } from "./mapper.js";
 import type { RecordFunction } from "./mapping.js";
 import type { MicroOperations } from "./micro-operations.js";
@@ -16,158 +16,20 @@ import {
   CODE_DIGITS,
   COMMA,
   END,
-  ERROR,
-  F,
-  FAULT,
   IGNORED,
-  INDEX,
-  KEY,
   LETTER_N,
-  NESTED,
-  NODE,
   NULL_WORD,
-  PHASE,
-  PROCESS,
   QUOTE,
-  RESULT,
-  SIBLINGS,
   START,
   TIME,
   TIME_DIGITS,
-  TYPE,
-  UNUSED,
   VALUE,
   ZERO,
   ZEROS,
 } from "./record-constants.js";
 import { CLOSE_MAP, HASH, Malformed, OPEN_MAP, type Origin, QUOTE as QUOTATION_MARK, type Scanner } from "./scanner.js";
-import { INFO_WORD, INVOKE, NULL, TXN } from "./values.js";
+import { NULL, TXN } from "./values.js";
 import { errorMessage } from "../base/text.js";
-
-export { ABSENT, IGNORED, NESTED, UNUSED };
-
-/**
- * What a record can say. `unknown`: true if the outcome is unknown. `expected`: what a cas compares with. `version`: the one
- * that a put replaces. `result-version`: the one that a get returned. `final`: true for reads after all faults have ended.
- */
-export const FIELDS = [
-  "index",
-  "process",
-  "type",
-  "f",
-  "key",
-  "value",
-  "result",
-  "node",
-  "error",
-  "siblings",
-  "phase",
-  "fault",
-  "final",
-  "unknown",
-  "expected",
-  "version",
-  "result-version",
-  "time",
-  "start",
-  "end",
-] as const;
-export type Field = (typeof FIELDS)[number];
-
-/** Whether a code is that of invoke, ok, fail or info. */
-export const isType = (code: number): boolean => code <= INVOKE && code >= INFO_WORD;
-
-export class HistoryRecord {
-  /** The line where the record begins, from 1. */
-  line = 0;
-  index = ABSENT;
-  process = ABSENT;
-  type = ABSENT;
-  f = ABSENT;
-  key = ABSENT;
-  /** Also ABSENT for a transaction, whose micro-operations are stored separately. */
-  value = ABSENT;
-  result = ABSENT;
-  node = ABSENT;
-  error = ABSENT;
-  siblings = ABSENT;
-  phase = ABSENT;
-  fault = ABSENT;
-  final = ABSENT;
-  unknown = ABSENT;
-  expected = ABSENT;
-  version = ABSENT;
-  resultVersion = ABSENT;
-  /** A hash of the members that no rule mentions; 0 if there are none. */
-  unused = 0;
-  /** Whether the type rests on a guess, or could not be determined, which was reported. */
-  isGuess = false;
-  isRefused = false;
-  /** Relative to the file's first time if times are dates. NaN if missing, -Infinity if it is no time. */
-  time = Number.NaN;
-  start = Number.NaN;
-  end = Number.NaN;
-  isTransaction = false;
-
-  /** `field`: the number of a field that is a code. Ignores others. */
-  set(field: number, code: number): void {
-    switch (field) {
-      case INDEX:
-        this.index = code;
-        break;
-      case PROCESS:
-        this.process = code;
-        break;
-      case TYPE:
-        this.type = code;
-        break;
-      case F:
-        this.f = code;
-        break;
-      case KEY:
-        this.key = code;
-        break;
-      case VALUE:
-        this.value = code;
-        break;
-      case RESULT:
-        this.result = code;
-        break;
-      case NODE:
-        this.node = code;
-        break;
-      case ERROR:
-        this.error = code;
-        break;
-      case SIBLINGS:
-        this.siblings = code;
-        break;
-      case PHASE:
-        this.phase = code;
-        break;
-      case FAULT:
-        this.fault = code;
-        break;
-      default:
-        this.#setRare(FIELDS[field], code);
-    }
-  }
-
-  #setRare(field: Field | undefined, code: number): void {
-    if (field === "result-version") this.resultVersion = code;
-    else if (field === "final" || field === "unknown" || field === "expected" || field === "version")
-      this[field] = code;
-  }
-
-  clear(): void {
-    this.index = this.process = this.type = this.f = this.key = this.value = this.result = ABSENT;
-    this.node = this.error = this.siblings = this.phase = this.fault = ABSENT;
-    this.final = this.unknown = this.expected = this.version = this.resultVersion = ABSENT;
-    this.unused = 0;
-    this.time = this.start = this.end = Number.NaN;
-    this.isTransaction = this.isGuess = this.isRefused = false;
-  }
-}
 
 /** Larger times are dates: nanoseconds (or microseconds) since 1970. */
 const DATE_MIN = 1e15;
@@ -466,8 +328,6 @@ export class RecordReader {
     this.record.value = scanner.code();
   }
 }
-
-export const isTime = (field: number): boolean => field >= TIME && field <= END;
 
 /** A time in a string: a number, or a date as nanoseconds since 1970. null if it is neither. */
 function digitsOf(text: string): string | null {

@@ -5,10 +5,10 @@
  *     0,write,x,1,100,200
  */
 
+import { isTime } from "./history-record.js";
 import { eachLine, type FormatReader, type Input } from "./input.js";
 import type { Column } from "./mapper.js";
 import { proposeField } from "./proposals.js";
-import { isTime } from "./record.js";
 import { Incomplete, Malformed } from "./scanner.js";
 import { decodeUtf8 } from "./utf8.js";
 import { NULL } from "./values.js";

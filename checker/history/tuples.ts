@@ -7,9 +7,9 @@
 
 import { returnsValue, signatureOf } from "../model/signatures.js";
 import { takeChosenValue } from "./chosen-values.js";
-import type { Problems } from "./history-builder.js";
 import { findInitialRows } from "./initial.js";
 import { FAIL, OK, type OperationTable } from "./operation-columns.js";
+import type { Problems } from "./problems.js";
 import { NULL } from "./values.js";
 
 /** Moves the keys of tuples to the key column. */

@@ -9,7 +9,7 @@
 import { countWhile } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import { type Committed, INITIAL_VERSION, OPEN_END, restrict } from "./committed.js";
-import type { Decision } from "./decide.js";
+import type { Decision } from "./decision.js";
 import type { Level } from "./levels.js";
 import { minimalTransactions } from "./minimal.js";
 

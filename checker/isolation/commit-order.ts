@@ -21,7 +21,7 @@
 import { type Digraph, EdgeList } from "../graph/digraph.js";
 import { Heap } from "../graph/heap.js";
 import { type Cycle, IncrementalOrder, PERMANENT } from "../graph/incremental-order.js";
-import type { Order } from "./levels.js";
+import type { Order, CommitRule } from "./levels.js";
 import { type Committed, INITIAL_VERSION, OPEN_END } from "./committed.js";
 import { countRows, pickRows } from "../history/int-columns.js";
 import { Reach } from "../graph/reach.js";
@@ -29,8 +29,6 @@ import { shortCycle } from "../graph/short-cycle.js";
 import { addGivenOrder, linksOf, sortedBy } from "./given-order.js";
 import { type Choice, opposite, OrderSolver } from "./order-solver.js";
 import { type Readers, readersOf } from "./readers.js";
-
-export type CommitRule = "serializable" | "snapshot" | "prefix" | "parallel-snapshot";
 
 export type CommitOrder =
   /** `events`: 2t for the begin of transaction t and 2t + 1 for its commit, in an order that explains the history. */

@@ -4,23 +4,20 @@
 
 import type { RemainingSteps } from "../base/minimize.js";
 import { countPassSteps, searchChoices } from "./choices.js";
-import { type CommitRule, findCommitOrder } from "./commit-order.js";
+import { findCommitOrder } from "./commit-order.js";
 import { type Committed, restrict, withoutMissedRows } from "./committed.js";
-import { implies, type Level, READ_COMMITTED, REPEATABLE_READ } from "./levels.js";
+import type { Decision } from "./decision.js";
+import {
+  implies,
+  type Level,
+  READ_COMMITTED,
+  REPEATABLE_READ,
+  type CommitRule,
+  type VisibilityRule,
+} from "./levels.js";
 import { listOrder } from "./list-order.js";
 import { replay } from "./replay.js";
-import { findVisibilityOrder, type VisibilityRule } from "./visibility.js";
-
-export type Decision =
-  /**
-   * `events`: 2t for the begin of transaction t, 2t + 1 for its commit, in an order that explains the history.
-   * `replayed`: the level for which `replay` has already confirmed it. `chosen`: the history with the writers that it
-   * assumes, if reads have alternatives.
-   */
-  | { readonly kind: "holds"; readonly events: Int32Array; readonly replayed?: Level; readonly chosen?: Committed }
-  /** Transactions that no order explains, whatever else the history contains. Ascending, not minimal. */
-  | { readonly kind: "violated"; readonly txns: readonly number[] }
-  | { readonly kind: "unknown" };
+import { findVisibilityOrder } from "./visibility.js";
 
 /** `workMax`: maximum number of steps of the search. All steps are taken from `budget`, which does not limit them. */
 export const decide = (

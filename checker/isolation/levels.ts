@@ -8,8 +8,14 @@
 
 /** The order of transactions that a level respects: real time, that of each client, or none. */
 export type Order = "realtime" | "process" | null;
-import type { CommitRule } from "./commit-order.js";
-import type { VisibilityRule } from "./visibility.js";
+
+/**
+ * What a transaction must see: nothing, what it read, all of a transaction that it saw a part of, or also what those
+ * saw.
+ */
+export type VisibilityRule = "uncommitted" | "committed" | "monotonic" | "atomic" | "causal";
+
+export type CommitRule = "serializable" | "snapshot" | "prefix" | "parallel-snapshot";
 
 export type Rule = VisibilityRule | CommitRule;
 

@@ -11,7 +11,7 @@
  */
 
 import { type EdgeList, topological } from "../graph/digraph.js";
-import type { Order } from "./levels.js";
+import type { Order, VisibilityRule } from "./levels.js";
 import { shortCycle } from "../graph/short-cycle.js";
 import { pickRows } from "../history/int-columns.js";
 import { requireCausal } from "./causal.js";
@@ -19,12 +19,6 @@ import { type Committed, OPEN_END } from "./committed.js";
 import { CommonWriters } from "./common-writers.js";
 import { addGivenOrder, linksOf, sortedBy } from "./given-order.js";
 import { Requirements } from "./requirements.js";
-
-/**
- * What a transaction must see: nothing, what it read, all of a transaction that it saw a part of, or also what those
- * saw.
- */
-export type VisibilityRule = "uncommitted" | "committed" | "monotonic" | "atomic" | "causal";
 
 export type VisibilityOrder =
   /** Transactions in a commit order that explains the history. */

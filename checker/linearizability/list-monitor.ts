@@ -10,8 +10,8 @@
 import { canonical, Interner } from "../history/canonical.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { isInOrder, type Ranked } from "./elements.js";
-import type { MonitorAnswer } from "./monitor.js";
 import { isArray } from "../base/json.js";
+import type { MonitorAnswer } from "./monitor-answer.js";
 
 export function checkList(operations: readonly Operation[]): MonitorAnswer {
   const reads = operations.filter(({ f, type }) => f === "read" && type === "ok");

@@ -7,11 +7,10 @@
 
 import type { Operation } from "../history/operation.js";
 import { checkGrowingSet, checkList } from "./list-monitor.js";
+import type { MonitorAnswer } from "./monitor-answer.js";
 import { checkQueue } from "./queue-monitor.js";
 import { checkSetElement } from "./set-monitor.js";
 import { checkStack } from "./stack-monitor.js";
-
-export type MonitorAnswer = "valid" | "invalid" | "declined";
 
 /** Takes the operations of one object in order of invocation, without failed ones. */
 export type Monitor = (operations: readonly Operation[]) => MonitorAnswer;

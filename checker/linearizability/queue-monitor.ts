@@ -8,7 +8,7 @@
 
 import type { Operation } from "../history/operation.js";
 import { collectElements, computeSpans, type Element, isEmptyWhileFull, isInOrder } from "./elements.js";
-import type { MonitorAnswer } from "./monitor.js";
+import type { MonitorAnswer } from "./monitor-answer.js";
 
 export function checkQueue(operations: readonly Operation[]): MonitorAnswer {
   const isUnknownTake = (op: Operation): boolean => op.f === "dequeue" && op.type !== "ok";

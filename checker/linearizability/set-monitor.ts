@@ -4,7 +4,7 @@
  */
 
 import { endOf, type Operation } from "../history/operation.js";
-import type { MonitorAnswer } from "./monitor.js";
+import type { MonitorAnswer } from "./monitor-answer.js";
 
 export function checkSetElement(operations: readonly Operation[]): MonitorAnswer {
   let add: Operation | null = null;

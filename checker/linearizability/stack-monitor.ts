@@ -10,7 +10,7 @@
 
 import type { Operation } from "../history/operation.js";
 import { collectElements, computeSpans, isEmptyWhileFull } from "./elements.js";
-import type { MonitorAnswer } from "./monitor.js";
+import type { MonitorAnswer } from "./monitor-answer.js";
 
 /**
  * Limit on the number of visited elements, because deep nesting takes quadratic time. Beyond it, the search decides.

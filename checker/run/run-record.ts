@@ -7,7 +7,16 @@ import type { RunEvent } from "../history/event.js";
 import type { History } from "../history/operation.js";
 import { columnsOf, NEVER } from "../history/operation-columns.js";
 import { faultIntervals } from "./fault-times.js";
-import type { FailedService, Service } from "./services.js";
+
+export type Service = {
+  /** Null: any node. */
+  readonly node: string | null;
+  /** "operation": a read or a write. */
+  readonly kind: "read" | "write" | "operation";
+};
+
+/** `error`: that of the last attempt. `key`: only the requests for this key are known to fail. */
+export type FailedService = Service & { readonly error: string; readonly key?: string };
 
 /** The values of run events, by their `f`. */
 export type RunEventValues = {

@@ -16,11 +16,11 @@ import {
   waitForAll,
 } from "../inject/injection-context.js";
 import { createDraw, pickOne, shuffle } from "../schedule/draw.js";
-import { type Draws, numberParam, type Values, wordParam } from "../schedule/fault-params.js";
+import { type Draws, numberParam, wordParam } from "../schedule/fault-params.js";
 import { parseNumber } from "../schedule/statement-values.js";
 import { minorityOf } from "../schedule/grudge.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
-import type { DamageResult, InjectionResult, NodeName, NodeSelector, Target } from "../system.js";
+import type { DamageResult, InjectionResult, NodeName, NodeSelector, Target, Damage } from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { drawKilledNodes } from "./kill.js";
@@ -46,9 +46,6 @@ const damageFields = {
     `one of ${KINDS.among.join(", ")}`,
   ),
 };
-
-/** Damage that a node finds on its disk after a crash. */
-export type Damage = Values<typeof damageFields>["damage"];
 
 /** The damage is permanent, except that a node which cannot start with it gets its files back when the fault ends. */
 export const DAMAGE: FaultDefinition<typeof damageFields> = {

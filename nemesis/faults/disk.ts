@@ -13,7 +13,7 @@ import { type Draws, numberParam, oneOf, shareParam, type Values, wordParam } fr
 import { parseNumber, parseTime } from "../schedule/statement-values.js";
 import { drawNodes } from "../schedule/draw-targets.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
-import type { InjectionResult, Target } from "../system.js";
+import type { InjectionResult, Target, DiskFailure } from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
 
 const FAILURES = wordParam("disk.failures", ["full", "read-only", "errors", "slow"]);
@@ -43,8 +43,6 @@ const fields = {
 };
 
 type DiskFault = Values<typeof fields>;
-/** How a node's disk misbehaves until the fault ends. */
-export type DiskFailure = DiskFault["failure"];
 
 /** The share of the slow disks that are those of the nodes that another fault kills, if there is one. */
 const BEFORE_KILL_SHARE = 0.9;

@@ -6,11 +6,10 @@ import { haltNodes } from "../inject/halt-nodes.js";
 import { wordParam } from "../schedule/fault-params.js";
 import { drawNodes } from "../schedule/draw-targets.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
-import type { NodeSelector } from "../system.js";
+import type { NodeSelector, Signal } from "../system.js";
 
 /** With SIGTERM the injector waits until the node has exited. */
 export const SIGNALS = wordParam("kill.signals", ["SIGKILL", "SIGTERM"], ["SIGKILL"]);
-export type Signal = (typeof SIGNALS.among)[number];
 
 /** Parses the value of `signal=term`. */
 export const parseSignal = (text = "") => ({ signal: text.toUpperCase().replace(/^(?!SIG)/, "SIG") });

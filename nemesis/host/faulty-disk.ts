@@ -10,9 +10,8 @@ import { spawn, spawnSync } from "node:child_process";
 import { type FSWatcher, readdirSync, readFileSync, readlinkSync, realpathSync, watch } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import type { DiskFailure } from "../faults/disk.js";
 import { Repeater } from "../inject/repeat.js";
-import type { ProcessId, Target } from "../system.js";
+import type { ProcessId, Target, DiskFailure } from "../system.js";
 import { isAlive } from "./processes.js";
 import { findExecutable } from "./run-program.js";
 

@@ -23,8 +23,7 @@ import {
   writeSync,
 } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import type { Damage } from "../faults/damage.js";
-import type { DamageResult } from "../system.js";
+import type { DamageResult, Damage } from "../system.js";
 import { type UndoJournal, NO_UNDO_JOURNAL } from "./undo-journal.js";
 
 export interface DamageOptions {

@@ -1,8 +1,9 @@
 /** What the experiments keep of a run, computed from its history and verdict. */
 
 import { rmSync } from "node:fs";
-import type { PlannedTest } from "../config/plan.js";
-import { runTest, type RunTestOptions } from "../config/run-test.js";
+import type { PlannedTest } from "../config/loaded-test.js";
+import type { RunTestOptions } from "../config/run-test-options.js";
+import { runTest } from "../config/run-test.js";
 import { readHistoryFile } from "../run/history-file.js";
 import type { JudgedHistory } from "../run/result.js";
 import { findHistory, readConfig, readVerdict } from "../run/run-directory.js";

@@ -7,9 +7,10 @@
 import type { IOType } from "node:child_process";
 import { errorMessage } from "../../checker/base/text.js";
 import { Guardian } from "../cluster/guardian.js";
-import { hasOwnCode, type PlannedTest } from "../config/plan.js";
+import type { PlannedTest } from "../config/loaded-test.js";
+import { hasOwnCode } from "../config/plan.js";
 import { chooseNetwork, requireResources } from "../config/requirements.js";
-import type { RunTestOptions } from "../config/run-test.js";
+import type { RunTestOptions } from "../config/run-test-options.js";
 import { type Controls, packTest, TestWorker, type WorkerJob } from "../config/worker.js";
 import type { RunResult } from "../run/result.js";
 import { type EndedRun, type EvaluationName, type EvaluationResult, shortenError } from "./evaluations.js";

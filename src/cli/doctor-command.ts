@@ -2,12 +2,12 @@
 
 import { Command } from "commander";
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
+import { withOptions } from "../config/loaded-test.js";
 import { listOperations } from "../database/definition.js";
 import { choosePrograms } from "../database/choose-programs.js";
 import { canTryRequests, DefinitionError } from "../database/preflight/preflight.js";
 import { DATABASE_OPTIONS, findProjectDatabase, isBuiltIn, requireDatabase } from "../config/load.js";
 import { HOST_OPTIONS, TEST_OPTIONS } from "../config/options.js";
-import { withOptions } from "../config/plan.js";
 import { DATABASES } from "../database/known/catalogue.js";
 import { ProgramError } from "../cluster/installed-program.js";
 import { checkEnvironment, type EnvironmentCheck } from "../setup/doctor/check-environment.js";

@@ -5,7 +5,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { Command } from "commander";
 import { formatCount } from "../../checker/base/text.js";
 import { wilsonInterval } from "../../checker/staleness/wilson.js";
-import { type PlannedTest, withOptions } from "../config/plan.js";
+import { type PlannedTest, withOptions } from "../config/loaded-test.js";
 import { readRecordedTest, loadRecordedTest } from "../config/recorded.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { formatLikeCommand } from "../config/run-test.js";

@@ -2,10 +2,10 @@
 
 import { once } from "node:events";
 import { constants } from "node:os";
+import type { LoadedTest } from "../config/loaded-test.js";
 import type { ChosenDatabase } from "../database/configure.js";
 import type { DefinedDatabase } from "../database/create-database.js";
 import { HAS_PRIVATE_NETWORK, startInPrivateNetwork } from "../cluster/private-network.js";
-import type { LoadedTest } from "../config/load.js";
 import { requirePlan } from "../config/plan.js";
 import { requireResources, chooseNetwork } from "../config/requirements.js";
 import type { PreparedPrograms } from "../core/database.js";

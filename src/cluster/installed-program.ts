@@ -9,16 +9,8 @@ import { promisify } from "node:util";
 import { canChangeUser } from "../../nemesis/host/privileges.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import { type ProgramOptions, wrapProgram } from "../../nemesis/host/sandbox.js";
+import type { RequiredProgram } from "./launch.js";
 import { NodeFiles } from "./node-files.js";
-
-/** A program that must be installed. */
-export interface RequiredProgram {
-  readonly command: string;
-  /** The package that contains it, such as "redis". */
-  readonly package: string;
-  /** Another program that installs a link with this name, and cannot take its place. */
-  readonly notLinkTo?: string;
-}
 
 /** The programs that a test names cannot be used, for a reason outside of kvtest. */
 export class ProgramError extends Error {}

@@ -2,8 +2,7 @@
 
 import type { FileBoundary } from "../../nemesis/host/file-boundary.js";
 import type { Address } from "../core/endpoint.js";
-import type { RequiredProgram } from "./installed-program.js";
-import type { LaunchTemplate, NodeDefinition } from "./node-definition.js";
+import type { Build } from "./container/dockerfile.js";
 
 /** The parameters of a node. */
 export interface NodeSpec {
@@ -116,4 +115,69 @@ export interface ClusterDefinition {
   readonly programs?: readonly RequiredProgram[];
   /** npm packages that the client needs, if kvtest does not depend on them. Checked as well. */
   readonly packages?: readonly string[];
+}
+
+/**
+ * A launch command as a template. Its texts may contain the placeholders {name} {index} {number} {host} {port} {ports.NAME}
+ * {data}, those of another node such as {n1.host}, and {peers} (the other replicas) or {nodes} (all of them). An argument that
+ * is {peers...} or {nodes...} becomes separate arguments. `\{` is a brace.
+ */
+export interface LaunchTemplate extends Partial<Omit<LaunchCommand, "root" | "writable">> {
+  /** Follow `args` at the first start only, such as --bootstrap. */
+  readonly firstArgs?: readonly string[];
+  /** Added to `env` at the first start only. */
+  readonly firstEnv?: LaunchCommand["env"];
+  /** By name: the text of a file that is written to the data directory before every start. */
+  readonly files?: { readonly [name: string]: string };
+  /** One node in {peers} and {nodes}. A list is several arguments. Default "{name}={host}:{port}". */
+  readonly peer?: string | readonly string[];
+  /** Default ",". */
+  readonly separator?: string;
+}
+
+/**
+ * replica: holds data. router: clients connect to the routers only. helper: runs without clients and faults. task: a helper
+ * that runs once, to its end, before the test. none: is not started.
+ */
+export const NODE_ROLES = ["replica", "router", "helper", "task", "none"] as const;
+
+export type NodeRole = (typeof NODE_ROLES)[number];
+
+/** One node. What it leaves out comes from the definition of the database. */
+export interface NodeDefinition extends Pick<ClusterDefinition, "start" | "port" | "restart" | "afterStart"> {
+  /** Default "replica". */
+  readonly role?: NodeRole;
+  readonly ready?: ReadyCheck;
+  /** Nodes that must be ready before its first start. */
+  readonly after?: readonly string[];
+  /** The same, but it waits for at most 5 s, because they may need this node to become ready. */
+  readonly soonAfter?: readonly string[];
+  /** Further names under which other nodes reach it. */
+  readonly hostNames?: readonly string[];
+  /** Ports of localhost that stand for it in redirects. */
+  readonly published?: readonly number[];
+  /** Gives it a file system of its own. `start.command` then replaces the ENTRYPOINT, and `start.args` the CMD. */
+  readonly container?: Container;
+}
+
+/** The files of a node. It may change them anywhere; the changes survive a kill, and are kept in its data directory. */
+export interface Container {
+  readonly image?: string;
+  /** Has precedence over `image`. */
+  readonly build?: Build;
+  /** Built instead of an `image` that cannot be pulled. */
+  readonly fallback?: Build;
+  /** By absolute path inside: a file or folder of this machine, of which the node gets a copy; null: an empty folder. */
+  readonly volumes?: { readonly [path: string]: string | null };
+  /** Where programs come from. Default: from the image if podman or Docker can provide it, otherwise from this machine. */
+  readonly programs?: "image" | "machine";
+}
+
+/** A program that must be installed. */
+export interface RequiredProgram {
+  readonly command: string;
+  /** The package that contains it, such as "redis". */
+  readonly package: string;
+  /** Another program that installs a link with this name, and cannot take its place. */
+  readonly notLinkTo?: string;
 }

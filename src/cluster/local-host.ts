@@ -21,6 +21,7 @@ import { HostError } from "../core/usage-error.js";
 import { Guardian } from "./guardian.js";
 import type { LaunchCommand } from "./launch.js";
 import { limitLog } from "./log-limit.js";
+import type { ReadyLine } from "./node-hardware.js";
 import { createReferenceHardware, type ReferenceHardware } from "./reference-hardware.js";
 import { prepareWithoutRoot } from "./without-root.js";
 
@@ -69,17 +70,6 @@ export interface NodeLaunch extends LaunchCommand, NodePlacement, Pick<ProgramOp
    * Standard error goes to the log, unless `hasStderr`.
    */
   readonly pipes?: { readonly hasStderr: boolean; open(child: ChildProcess): void };
-}
-
-/** The JSON that a program may print on stdout, once it accepts requests. */
-export interface ReadyLine {
-  readonly ready: true;
-  readonly name: string;
-  readonly port: number;
-  readonly httpPort: number;
-  readonly pid: number;
-  /** The Unix socket, if it listens on one. */
-  readonly path?: string;
 }
 
 /** Runs the program of one node. Arguments and results are JSON values, because the node may be on a remote host. */

@@ -2,50 +2,7 @@
 
 import { join } from "node:path";
 import { replaceFile } from "../../nemesis/host/files.js";
-import type { Container } from "./container/container.js";
-import type { ClusterDefinition, LaunchCommand, NodeSpec, ReadyCheck } from "./launch.js";
-
-/**
- * A launch command as a template. Its texts may contain the placeholders {name} {index} {number} {host} {port} {ports.NAME}
- * {data}, those of another node such as {n1.host}, and {peers} (the other replicas) or {nodes} (all of them). An argument that
- * is {peers...} or {nodes...} becomes separate arguments. `\{` is a brace.
- */
-export interface LaunchTemplate extends Partial<Omit<LaunchCommand, "root" | "writable">> {
-  /** Follow `args` at the first start only, such as --bootstrap. */
-  readonly firstArgs?: readonly string[];
-  /** Added to `env` at the first start only. */
-  readonly firstEnv?: LaunchCommand["env"];
-  /** By name: the text of a file that is written to the data directory before every start. */
-  readonly files?: { readonly [name: string]: string };
-  /** One node in {peers} and {nodes}. A list is several arguments. Default "{name}={host}:{port}". */
-  readonly peer?: string | readonly string[];
-  /** Default ",". */
-  readonly separator?: string;
-}
-
-/**
- * replica: holds data. router: clients connect to the routers only. helper: runs without clients and faults. task: a helper
- * that runs once, to its end, before the test. none: is not started.
- */
-export const NODE_ROLES = ["replica", "router", "helper", "task", "none"] as const;
-export type NodeRole = (typeof NODE_ROLES)[number];
-
-/** One node. What it leaves out comes from the definition of the database. */
-export interface NodeDefinition extends Pick<ClusterDefinition, "start" | "port" | "restart" | "afterStart"> {
-  /** Default "replica". */
-  readonly role?: NodeRole;
-  readonly ready?: ReadyCheck;
-  /** Nodes that must be ready before its first start. */
-  readonly after?: readonly string[];
-  /** The same, but it waits for at most 5 s, because they may need this node to become ready. */
-  readonly soonAfter?: readonly string[];
-  /** Further names under which other nodes reach it. */
-  readonly hostNames?: readonly string[];
-  /** Ports of localhost that stand for it in redirects. */
-  readonly published?: readonly number[];
-  /** Gives it a file system of its own. `start.command` then replaces the ENTRYPOINT, and `start.args` the CMD. */
-  readonly container?: Container;
-}
+import type { ClusterDefinition, LaunchCommand, NodeSpec, LaunchTemplate, NodeRole, NodeDefinition } from "./launch.js";
 
 /** The names of the nodes with these roles. Empty if the definition does not name its nodes. */
 export const listNodes = ({ nodes = {} }: ClusterDefinition, ...roles: readonly NodeRole[]): readonly string[] =>

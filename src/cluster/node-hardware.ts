@@ -2,7 +2,17 @@
 
 import type { UndoJournal, Target } from "../../nemesis/index.js";
 import type { LaunchCommand } from "./launch.js";
-import type { ReadyLine } from "./local-host.js";
+
+/** The JSON that a program may print on stdout, once it accepts requests. */
+export interface ReadyLine {
+  readonly ready: true;
+  readonly name: string;
+  readonly port: number;
+  readonly httpPort: number;
+  readonly pid: number;
+  /** The Unix socket, if it listens on one. */
+  readonly path?: string;
+}
 
 export type HardwareFaults = Partial<
   Pick<Target, "setClock" | "readClock" | "setDisk" | "diskHits" | "diskFailures" | "damage" | "damages" | "wipe">

@@ -3,11 +3,10 @@
 import type { Framing } from "../../nemesis/network/message-faults.js";
 import type { System } from "../../nemesis/index.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
-import type { ClusterDefinition, LaunchCommand, NodeSpec } from "./launch.js";
-import type { NodeDefinition } from "./node-definition.js";
+import type { ClusterDefinition, LaunchCommand, NodeSpec, NodeDefinition } from "./launch.js";
 import type { NodeFiles } from "./node-files.js";
-import type { NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
-import type { ExitStatus, NodeLaunch, ReadyLine } from "./local-host.js";
+import type { NodeHardware, NodeHardwareOptions, ReadyLine } from "./node-hardware.js";
+import type { ExitStatus, NodeLaunch } from "./local-host.js";
 
 /** The name and listen address of a node whose process is running. */
 export type RunningNode = Address & { readonly name: string };

@@ -9,8 +9,8 @@ import { hideSecrets } from "../core/secrets.js";
 import { findMissingDependency } from "./container/container.js";
 import { ALLOW_MORE_TIME, findListeners, formatLastOutput, formatListeners } from "./explain-not-ready.js";
 import type { NodeSpec } from "./launch.js";
-import type { ReadyLine, ExitStatus, NodePlacement, NodeRunner } from "./local-host.js";
-import type { NodeHardware } from "./node-hardware.js";
+import type { ExitStatus, NodePlacement, NodeRunner } from "./local-host.js";
+import type { NodeHardware, ReadyLine } from "./node-hardware.js";
 import type { NodeProgram } from "./node-program.js";
 
 const POLL_INTERVAL_MS = 30;

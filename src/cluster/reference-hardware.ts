@@ -5,9 +5,9 @@
 
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Damage } from "../../nemesis/faults/damage.js";
 import { damageFiles, wipeFolder } from "../../nemesis/index.js";
 import { createDraw } from "../../nemesis/schedule/draw.js";
+import type { Damage } from "../../nemesis/system.js";
 import type { Address } from "../core/endpoint.js";
 import type { HardwareFaults } from "./node-hardware.js";
 

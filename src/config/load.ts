@@ -15,27 +15,10 @@ import type { DatabasePreset } from "../database/definition.js";
 import { findNodeProgram, createMaelstromDatabase } from "../maelstrom/create-database.js";
 import { type Given, findPresetCall } from "../option.js";
 import { REFERENCE, reference } from "../reference/reference.js";
+import { withOptions, type LoadedTest } from "./loaded-test.js";
 import { normalizeOptions, splitSettings } from "./options.js";
-import { withOptions } from "./plan.js";
 import { readConfigFile, locateIn, findSuiteFile } from "./read-file.js";
 import { type TestParts, type Test, splitTest, isTest } from "./test.js";
-
-/** A test with its code. Its options have not been validated. */
-export interface LoadedTest extends TestParts {
-  readonly database: Database;
-  /** How another process gets the same code; null: it cannot, because the test has functions that no file exports. */
-  readonly origin: Origin | null;
-  /** The folder that the file of a schedule is named from. Default: the working directory. */
-  readonly scheduleFolder?: string;
-}
-
-export interface Origin {
-  /** A name, a file, or a definition without functions. With `test`: the file of a suite. */
-  readonly database: unknown;
-  readonly cwd: string;
-  /** The index of a test in the suite. */
-  readonly test?: number;
-}
 
 type Locate = DefinitionSource["locate"];
 

@@ -3,7 +3,7 @@
 import { randomInt } from "node:crypto";
 import { invalidValue, formatList } from "../../checker/base/text.js";
 import { CLAIM_NAMES } from "../../checker/judge.js";
-import type { RunnableTest, ConfiguredDatabase, Placement, DatabaseSupport } from "../core/database.js";
+import type { ConfiguredDatabase, Placement, DatabaseSupport } from "../core/database.js";
 import { isRegister, type ParseResult, type TestSpec, type ScheduledTest } from "../core/test-spec.js";
 import { sumDurations, type Trial } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
@@ -12,7 +12,7 @@ import { WORKLOADS } from "../workload/presets.js";
 import { type Workload, listMethods } from "../workload/workload.js";
 import { chooseClaims } from "./claims.js";
 import { readWrittenTrials } from "./faults-file.js";
-import type { LoadedTest } from "./load.js";
+import type { PlannedTest, LoadedTest } from "./loaded-test.js";
 import {
   type GivenOptions,
   mergeOptions,
@@ -27,17 +27,6 @@ import { withoutFaults, expandAllFaults, chooseFaultsOfPlan } from "./possible-f
 import { findPlanProblems, listFaultNames, readNemesis } from "./plans/choose-plan.js";
 import { createStandardPlan } from "./plans/standard-plan.js";
 import { limitTime } from "./plans/written-plan.js";
-
-/** A test that is ready to run. */
-export interface PlannedTest extends RunnableTest {
-  /** What it was planned from. */
-  readonly loaded: LoadedTest;
-}
-
-export const withOptions = (loaded: LoadedTest, options: GivenOptions): LoadedTest => ({
-  ...loaded,
-  options: mergeOptions(loaded.options, options),
-});
 
 /** `freshSeed`: for a test without one. */
 export function planTest(loaded: LoadedTest, freshSeed = randomInt(2 ** 32)): ParseResult<PlannedTest> {

@@ -7,8 +7,8 @@ import { explainMissingKind, listSupportedParams } from "../../nemesis/inject/ca
 import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { type Hazard, HAZARDS } from "../core/database.js";
 import type { ParseResult, TestSpec } from "../core/test-spec.js";
+import type { PlannedTest } from "./loaded-test.js";
 import { NEMESIS_OPTIONS, type GivenOptions, omit, splitSettings, mergeOptions } from "./options.js";
-import type { PlannedTest } from "./plan.js";
 import { PLANNED_KINDS } from "./plans/situations.js";
 
 /** A hazard is a whole kind, or those of its faults in which a parameter has one of these values. */

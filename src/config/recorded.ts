@@ -7,9 +7,10 @@ import { HIDDEN } from "../core/secrets.js";
 import type { ParseResult, ScheduledTest, RunConfig, TestSpec, SuiteTestReference } from "../core/test-spec.js";
 import { formatValue } from "../option.js";
 import { readConfig, readTrials } from "../run/run-directory.js";
-import { isBuiltIn, loadDatabase, type LoadedTest } from "./load.js";
+import { isBuiltIn, loadDatabase } from "./load.js";
+import { type PlannedTest, withOptions, type LoadedTest } from "./loaded-test.js";
 import type { GivenOptions } from "./options.js";
-import { hasOwnCode, type PlannedTest, withOptions, restoreTest } from "./plan.js";
+import { hasOwnCode, restoreTest } from "./plan.js";
 import { loadSuite } from "./suite.js";
 
 const refuse = (...problems: readonly string[]) => ({ ok: false, problems }) as const;

@@ -14,8 +14,8 @@ import { UsageError } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { escapeInvisible } from "../report/chart/html.js";
+import type { PlannedTest } from "./loaded-test.js";
 import { HOST_OPTIONS } from "./options.js";
-import type { PlannedTest } from "./plan.js";
 
 /**
  * Finds the programs of the database. `say` is called before anything that can take long.

@@ -5,35 +5,21 @@ import { HAS_PRIVATE_NETWORK, type Obstacle } from "../cluster/private-network.j
 import { type RunObserver, completeObserver } from "../core/observer.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { hideValues } from "../core/secrets.js";
-import type { PickTrial } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
 import type { CheckOptions } from "../run/judge-options.js";
 import type { RunResult, JudgedHistory } from "../run/result.js";
-import type { RunOptions } from "../run/run.js";
 import { loadTest } from "./load.js";
+import { type PlannedTest, withOptions } from "./loaded-test.js";
 import { HOST_OPTIONS, formatOptions } from "./options.js";
-import { type PlannedTest, planTest, withOptions } from "./plan.js";
+import { planTest } from "./plan.js";
 import { needsUserCode } from "./recorded.js";
 import { requireResources, chooseNetwork } from "./requirements.js";
 import { createPlan } from "./plans/choose-plan.js";
 import { sharePlan } from "./plans/standard-plan.js";
+import type { RunTestOptions } from "./run-test-options.js";
 import type { Test } from "./test.js";
 import { HAS_FUNCTIONS, packTest, TestWorker } from "./worker.js";
-
-/** How `runTest` runs a test. None of this changes what is tested. */
-export interface RunTestOptions extends Pick<RunOptions, "failFast" | "messages" | "suite" | "keeper"> {
-  /** The directory that gets the run directory. Default: "runs". */
-  readonly out?: string;
-  /** When aborted, the run reverts its faults and checks what was recorded. It is then never valid. */
-  readonly signal?: AbortSignal;
-  /** Receives the progress. Default: nothing is printed. */
-  readonly observer?: Partial<RunObserver>;
-  /** The command line that repeats the run, for its report. Default: one with `--like`. */
-  readonly command?: string;
-  /** For a test with `trials` that runs on several clusters: chooses the next trial of this one. Default: it runs all, in turn. */
-  readonly pickTrial?: PickTrial;
-}
 
 /** For a simulated test, of which only the verdict is wanted. */
 export interface InMemoryOptions extends Pick<CheckOptions, "informational"> {

@@ -8,9 +8,10 @@ import type { SuiteTestReference } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import type { Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
-import { type Origin, type LoadedTest, loadDatabase, addParts } from "./load.js";
+import { loadDatabase, addParts } from "./load.js";
+import type { PlannedTest, Origin, LoadedTest } from "./loaded-test.js";
 import { type Expect, mergeOptions, omit, PLAN_OPTIONS } from "./options.js";
-import { planTest, type PlannedTest } from "./plan.js";
+import { planTest } from "./plan.js";
 import { findSuiteFile, SUITE_FILES, readConfigFile, locateIn } from "./read-file.js";
 import { isTest, type Test, type TestParts, splitTest } from "./test.js";
 

@@ -9,10 +9,10 @@ import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ScheduledTest } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
-import type { Origin } from "./load.js";
+import type { PlannedTest, Origin } from "./loaded-test.js";
 import type { GivenOptions } from "./options.js";
-import { type PlannedTest, restoreTest } from "./plan.js";
-import type { RunTestOptions } from "./run-test.js";
+import { restoreTest } from "./plan.js";
+import type { RunTestOptions } from "./run-test-options.js";
 import { loadOrigin } from "./suite.js";
 
 /** The options of a run that stay with the caller, because another process cannot receive them. */

@@ -25,8 +25,7 @@ import type { Invocation } from "../workload/generator.js";
 import type { JobRequest } from "../workload/jobs.js";
 import type { LockRequest } from "../workload/lock.js";
 import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
-import type { TxnMapping } from "../workload/txn.js";
-import type { OperationKinds } from "../workload/workload.js";
+import type { OperationKinds, TxnMapping } from "../workload/workload.js";
 
 export interface AdapterClientOptions {
   /** The only node that this client sends operations to. */

@@ -7,8 +7,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boundary.js";
-import type { AfterStart, ClusterDefinition, LaunchCommand, NodeSpec } from "../cluster/launch.js";
-import { fillLaunchTemplate, type LaunchTemplate, resolveNode } from "../cluster/node-definition.js";
+import type { AfterStart, ClusterDefinition, LaunchCommand, NodeSpec, LaunchTemplate } from "../cluster/launch.js";
+import { fillLaunchTemplate, resolveNode } from "../cluster/node-definition.js";
 import { shorten } from "../core/exchange-text.js";
 
 const PAUSE_MS = { first: 100, longest: 2000 };

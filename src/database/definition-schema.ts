@@ -5,11 +5,16 @@ import * as z from "zod";
 import { SHAPE_NAMES } from "../../checker/shapes.js";
 import { FAULT_KINDS } from "../../nemesis/fault.js";
 import { NODE_NAME } from "../../nemesis/system.js";
-import { NODE_ACTIONS } from "../cluster/launch.js";
+import {
+  NODE_ACTIONS,
+  type LaunchTemplate,
+  NODE_ROLES,
+  type NodeDefinition,
+  type Container,
+} from "../cluster/launch.js";
 import { HAZARDS } from "../core/database.js";
 import { NETWORKS } from "../core/network.js";
 import { NODES_MAX, type ParseResult } from "../core/test-spec.js";
-import type { Container } from "../cluster/container/container.js";
 import type { FieldsOf } from "../core/fields-of.js";
 import type {
   AttachConfig,
@@ -19,12 +24,7 @@ import type {
   Membership,
   Promises,
 } from "./definition.js";
-import {
-  explainDaemonClient,
-  type LaunchTemplate,
-  NODE_ROLES,
-  type NodeDefinition,
-} from "../cluster/node-definition.js";
+import { explainDaemonClient } from "../cluster/node-definition.js";
 import { CLIENT_OPERATIONS } from "./program-client.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { PROTOCOL_NAMES } from "./templates/protocols.js";

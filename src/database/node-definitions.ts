@@ -6,20 +6,12 @@ import querystring from "node:querystring";
 import { parseEnv } from "node:util";
 import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import { isFolder, isOpen } from "../../nemesis/host/file-boundary.js";
-import type { NodeSpec } from "../cluster/launch.js";
+import type { NodeSpec, LaunchTemplate, NodeDefinition } from "../cluster/launch.js";
 import { addSecrets, declareSecrets, showValues } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
 import { readInput } from "../core/inputs.js";
 import type { DatabaseDefinition } from "./definition.js";
-import {
-  fillLaunchTemplate,
-  hasContainers,
-  type LaunchTemplate,
-  listNodes,
-  mergeNodes,
-  type NodeDefinition,
-  resolveNode,
-} from "../cluster/node-definition.js";
+import { fillLaunchTemplate, hasContainers, listNodes, mergeNodes, resolveNode } from "../cluster/node-definition.js";
 import { toLaunchTemplate } from "./after-start.js";
 import { translateCompose } from "./compose/compose.js";
 import type { HttpRequest } from "./templates/http.js";

@@ -6,12 +6,12 @@ import type { Client, Completion } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
 import type { ErrorName } from "../../checker/history/outcome.js";
 import type { TestSpec } from "../core/test-spec.js";
+import type { TxnMapping } from "../workload/workload.js";
 import { type DatabaseDefinition, listOperations } from "./definition.js";
 import { PROBE_PREFIX } from "../run/prober.js";
 import type { Invocation } from "../workload/generator.js";
 import { microOpMapping } from "../workload/micro-ops.js";
 import { isReadOnlyTxn } from "../../checker/base/micro-op.js";
-import type { TxnMapping } from "../workload/txn.js";
 
 interface RoutingOptions {
   readonly definition: DatabaseDefinition;

@@ -6,7 +6,7 @@
 import type { Json } from "../../checker/history/event.js";
 import type { Invocation } from "../workload/generator.js";
 import { isReadOnlyTxn } from "../../checker/base/micro-op.js";
-import type { TxnMapping } from "../workload/txn.js";
+import type { TxnMapping } from "../workload/workload.js";
 import type { Request, Session } from "./server/protocol/wire.js";
 import type { Client, Completion } from "../core/client.js";
 import { LeaderRouter, type LeaderRouterOptions } from "./leader-router.js";

@@ -2,7 +2,7 @@
 
 import type { Invocation } from "../workload/generator.js";
 import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
-import type { TxnMapping } from "../workload/txn.js";
+import type { TxnMapping } from "../workload/workload.js";
 import type { Request } from "./server/protocol/wire.js";
 import type { Client, Completion } from "../core/client.js";
 import type { Channel, Dial } from "./connection.js";

@@ -11,7 +11,7 @@ import type { ConvergenceDetails } from "../../checker/run/convergence-details.j
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import type { LinearizabilityDetails } from "../../checker/linearizability/details.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
-import type { RunVerdict } from "./report-input.js";
+import type { RunVerdict } from "../../checker/judge.js";
 import type { SurvivalDetails } from "../../checker/run/survival.js";
 
 export interface CheckerDetails {

@@ -13,14 +13,14 @@ import { isRefused } from "../../checker/model/answer.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
 import { describeStall } from "../../checker/run/convergence.js";
 import { findLeaders } from "../../checker/run/leaders.js";
-import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
+import { listTrials, readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { describeExit } from "../../checker/run/survival.js";
 import { clientPhrase, finishSentence, keyPhrase, nodePhrase, type Sentence } from "../../checker/sentence.js";
 import { describeMiss, findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { Verdict } from "../../checker/verdict.js";
 import { completionOf } from "../../checker/workload/evidence.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
-import { hasStopped, type Recording, type Scene } from "./causes.js";
+import { hasStopped, type Recording, type Scene, type Cause } from "./causes.js";
 import { toShownOperation, truncate } from "./chart/format.js";
 import { endOfHistory } from "./chart/spans.js";
 import type { CheckerDetails } from "./checker-details.js";
@@ -560,4 +560,14 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
   const to = isBeforeRun ? 0 : (at ?? history.events);
   const scene = isLocated ? locate(shown) : { ...locate([]), from: broken?.from ?? 0, to, at };
   return { checker, pattern, isRequired: true, isComplete: false, occurrences: [{ ...scene, key, show }] };
+}
+
+export interface Placed extends Occurrence {
+  readonly causes: readonly Cause[];
+  /** The trial of its cause, or else the one in which it was seen. */
+  readonly trial: RecordedTrial | null;
+}
+
+export interface PlacedSymptom extends Symptom {
+  readonly occurrences: readonly Placed[];
 }

@@ -9,8 +9,7 @@ import type { ComparisonResult } from "../../checker/run/convergence-details.js"
 import { readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { summarizeFaults } from "../../checker/run/vacuity.js";
 import { type Validity, type Verdict, worstValidity } from "../../checker/verdict.js";
-import type { Evidence } from "./symptoms.js";
-import type { PlacedSymptom } from "./violations.js";
+import type { Evidence, PlacedSymptom } from "./symptoms.js";
 
 export interface TrialTable {
   /** `isRequired`: the verdict depends on it. */

@@ -9,15 +9,16 @@ import { checkLinearizable } from "../../checker/check-linearizable.js";
 import type { Json } from "../../checker/history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../../checker/history/operation.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
-import { nameViolatedProperty } from "../../checker/judge.js";
+import { nameViolatedProperty, type RunVerdict } from "../../checker/judge.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
 import { findLeaders } from "../../checker/run/leaders.js";
 import { listTrials, type RecordedTrial, readRunRecord } from "../../checker/run/run-record.js";
 import { joinSentences, nodePhrase, type Sentence } from "../../checker/sentence.js";
 import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
 import type { Miss } from "../../checker/staleness/misses.js";
+import type { RecordedMessage } from "../core/message.js";
+import type { RunConfig } from "../core/test-spec.js";
 import {
-  type Cause,
   type Delivery,
   describeCauses,
   describeDelivery,
@@ -33,8 +34,15 @@ import { collectFaults } from "./chart/spans.js";
 import { readCheckerDetails } from "./checker-details.js";
 import type { Proof } from "./messages.js";
 import { explainPattern, rankHarm } from "./patterns.js";
-import type { ReportInput } from "./report-input.js";
-import { type Evidence, listSymptoms, type Occurrence, type Picture, type Symptom } from "./symptoms.js";
+import {
+  type Evidence,
+  listSymptoms,
+  type Occurrence,
+  type Picture,
+  type Symptom,
+  type Placed,
+  type PlacedSymptom,
+} from "./symptoms.js";
 import { type TrialTable, tabulateTrials } from "./trial-table.js";
 
 export type { Picture };
@@ -88,7 +96,12 @@ export interface Diagnosis {
   readonly table: TrialTable | null;
 }
 
-type DiagnosisInput = Pick<ReportInput, "history" | "verdict" | "messages"> & Partial<Pick<ReportInput, "config">>;
+interface DiagnosisInput {
+  readonly history: History;
+  readonly verdict: RunVerdict;
+  readonly messages?: readonly RecordedMessage[];
+  readonly config?: RunConfig | null;
+}
 
 /** Two defects with the same symptom are one finding; the table shows the trials of both. */
 export function diagnose({ history, verdict, config = null, messages = [] }: DiagnosisInput): Diagnosis {
@@ -111,17 +124,7 @@ export function diagnose({ history, verdict, config = null, messages = [] }: Dia
 }
 
 interface Context extends Evidence {
-  readonly config: ReportInput["config"];
-}
-
-interface Placed extends Occurrence {
-  readonly causes: readonly Cause[];
-  /** The trial of its cause, or else the one in which it was seen. */
-  readonly trial: RecordedTrial | null;
-}
-
-export interface PlacedSymptom extends Symptom {
-  readonly occurrences: readonly Placed[];
+  readonly config: RunConfig | null;
 }
 
 function place(occurrence: Occurrence, context: Context): Placed {

@@ -1,7 +1,6 @@
 /** Measures what a cluster does without faults. Everything that the trials show is compared with this. */
 
-import type { Baseline } from "../../checker/run/run-record.js";
-import type { FailedService, Service } from "../../checker/run/services.js";
+import type { Baseline, FailedService, Service } from "../../checker/run/run-record.js";
 import { homeOfThread } from "../core/datacenters.js";
 import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
 import { findLeader } from "./find-leader.js";

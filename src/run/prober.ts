@@ -5,8 +5,7 @@ import type { Client, Completion } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
 import { isErrorOf } from "../../checker/history/outcome.js";
 import type { Op } from "../workload/generate-ops.js";
-import type { TxnMapping } from "../workload/txn.js";
-import type { Probe } from "../workload/workload.js";
+import type { Probe, TxnMapping } from "../workload/workload.js";
 
 /** The keys that kvtest writes for itself begin with this. They are not part of the state of a replica. */
 export const PROBE_PREFIX = "probe";

@@ -1,7 +1,7 @@
 /** Reads back what the trials wrote: through the clients of the workload, and from each replica. */
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
-import type { FailedService } from "../../checker/run/services.js";
+import type { FailedService } from "../../checker/run/run-record.js";
 import { createDraw, shuffle } from "../../nemesis/schedule/draw.js";
 import { isRefusal } from "../../checker/history/outcome.js";
 import type { Generator } from "../workload/generator.js";

@@ -1,7 +1,7 @@
 /** Waits after a trial until the database serves again what it served before the first fault. */
 
-import type { FailedService, Service } from "../../checker/run/services.js";
 import { isRefusal } from "../../checker/history/outcome.js";
+import type { FailedService, Service } from "../../checker/run/run-record.js";
 import { LOAD_SHARE, type Run } from "./run-context.js";
 import { chooseRecoveryPatience, findRecoveryLimit, waitFor } from "./wait-for.js";
 import { checkDisk } from "./watches.js";

@@ -9,7 +9,7 @@ import type { Client, Completion } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
 import { homeOfThread } from "../core/datacenters.js";
 import { findConvergenceLimit } from "../core/expectation.js";
-import type { TxnMapping } from "../workload/txn.js";
+import type { TxnMapping } from "../workload/workload.js";
 import { PROBE_PREFIX, type ProbeClient } from "./prober.js";
 import type { Run } from "./run-context.js";
 

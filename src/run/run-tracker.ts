@@ -2,8 +2,7 @@
 
 import { type HistoryEvent, isOpEvent, type Json, type OpEvent, type RunEvent } from "../../checker/history/event.js";
 import { isDump } from "../../checker/history/operation.js";
-import { type Baseline, parseExit } from "../../checker/run/run-record.js";
-import type { Service } from "../../checker/run/services.js";
+import { type Baseline, parseExit, type Service } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
 import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
 import type { Workload } from "../workload/workload.js";

@@ -9,50 +9,30 @@ import { judgeHistory, listModelMistakes } from "../../checker/judge.js";
 import { finishSentence, sentenceText } from "../../checker/sentence.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { UndoJournal } from "../../nemesis/index.js";
-import type { RemoteHost } from "../cluster/remote-host.js";
 import { OWN_PREFIX } from "../core/client.js";
 import type { StartedDatabase, RunnableTest } from "../core/database.js";
 import type { RecordedMessage } from "../core/message.js";
 import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
 import { hideValues } from "../core/secrets.js";
-import type { RunConfig, SuiteTestReference, TestSpec } from "../core/test-spec.js";
+import type { RunConfig, TestSpec } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
 import { readVersionOfKvtest } from "../core/version.js";
-import { type ClusterKeeper, ClusterSession } from "./cluster-session.js";
+import { ClusterSession } from "./cluster-session.js";
 import { createRun, formatRunId, writeJson } from "./create-run.js";
 import { createEarlyCheck } from "./early-check.js";
 import { RUN_FILES } from "./files.js";
 import { describeFullDisk, isDiskFull } from "./full-disk.js";
 import { HistoryWriter } from "./history-writer.js";
 import { type CheckOptions, createJudgeOptions } from "./judge-options.js";
-import { judgeRun, type MessageRetention } from "./judge-run.js";
+import { judgeRun } from "./judge-run.js";
 import { MessageCapture } from "./message-capture.js";
 import type { RunResult, JudgedHistory } from "./result.js";
 import type { RunInput } from "./run-context.js";
+import type { RunOptions } from "./run-options.js";
 import { runPlan } from "./run-plan.js";
 import { ActivityRecorder, type RecordedActivity } from "./trace.js";
 import { updateIndex } from "./update-index.js";
-
-export interface RunOptions {
-  readonly out: string;
-  /** The command line that repeats the run, including the seed. If it ends with `--like`, the run directory is added. */
-  readonly command: string;
-  /** The suite and test that the run belongs to. */
-  readonly suite?: SuiteTestReference;
-  /** The host of each node, if `test.network` is "hosts". They are closed at the end. */
-  readonly hosts?: readonly RemoteHost[];
-  /** When aborted, the run reverts its faults, stops, and checks what was recorded. */
-  readonly signal: AbortSignal;
-  readonly observer: RunObserver;
-  readonly allowVacuous: boolean;
-  /** End the trials at the first detected violation. The final phase follows as usual. */
-  readonly failFast?: boolean;
-  /** Which link messages to keep: those around a violation (default), all (the latest 131,072), or none. */
-  readonly messages?: MessageRetention;
-  /** Has the cluster of the run before, and keeps it if this run finds nothing. Default: the run has a cluster of its own. */
-  readonly keeper?: ClusterKeeper;
-}
 
 type Runnable = RunnableTest & Pick<RunInput, "plan">;
 

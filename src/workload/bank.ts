@@ -7,8 +7,8 @@ import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { objectWorkload, op, unknownOperation } from "./objects.js";
 import type { MicroOp } from "../../checker/base/micro-op.js";
-import { resultAt, type TxnMapping } from "./txn.js";
-import { defineWorkload } from "./workload.js";
+import { resultAt } from "./txn.js";
+import { defineWorkload, type TxnMapping } from "./workload.js";
 
 const OPTIONS = {
   accounts: option("number of accounts", integer({ min: 2, max: 1000 }), { default: 8 }),

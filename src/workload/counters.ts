@@ -4,8 +4,8 @@ import { uniformIndex } from "../../checker/base/random.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { objectWorkload, op, unknownOperation } from "./objects.js";
-import { resultAt, type TxnMapping } from "./txn.js";
-import { defineWorkload } from "./workload.js";
+import { resultAt } from "./txn.js";
+import { defineWorkload, type TxnMapping } from "./workload.js";
 
 const defineCounter = (name: "counter" | "pn-counter" | "eventual-counter", operations: string, finds: string) =>
   defineWorkload(name, {

@@ -7,8 +7,8 @@ import type { Generator } from "./generator.js";
 import { andThen } from "./sequence.js";
 import { eachThread } from "./threads.js";
 import type { MicroOp } from "../../checker/base/micro-op.js";
-import { probeWith, resultAt, type TxnMapping } from "./txn.js";
-import type { WorkloadParts } from "./workload.js";
+import { probeWith, resultAt } from "./txn.js";
+import type { WorkloadParts, TxnMapping } from "./workload.js";
 
 export const txnWorkload = (step: "w" | "append" | "add", generate: (seed: number) => Generator): WorkloadParts => ({
   generator: ({ seed }) => generate(seed),

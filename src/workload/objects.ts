@@ -5,8 +5,8 @@ import { retryUntilOk } from "./final-reads.js";
 import type { Op } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { eachThread } from "./threads.js";
-import { probeWith, type TxnMapping } from "./txn.js";
-import type { WorkloadParts } from "./workload.js";
+import { probeWith } from "./txn.js";
+import type { WorkloadParts, TxnMapping } from "./workload.js";
 
 /** `step`: the one with which the mapping writes. The object is read back with the operation `read`, on every thread. */
 export const objectWorkload = (

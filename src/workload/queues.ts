@@ -7,8 +7,8 @@ import { generateOps, repeatOp } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { objectWorkload, op, unknownOperation } from "./objects.js";
 import { eachThread } from "./threads.js";
-import { resultAt, type TxnMapping } from "./txn.js";
-import { defineWorkload, type WorkloadParts } from "./workload.js";
+import { resultAt } from "./txn.js";
+import { defineWorkload, type WorkloadParts, type TxnMapping } from "./workload.js";
 
 export const queue = defineWorkload("queue", {
   operations: "enqueue, dequeue",

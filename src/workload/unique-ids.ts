@@ -3,8 +3,8 @@
 import { repeatOp } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { objectWorkload, op } from "./objects.js";
-import { resultAt, type TxnMapping } from "./txn.js";
-import { defineWorkload } from "./workload.js";
+import { resultAt } from "./txn.js";
+import { defineWorkload, type TxnMapping } from "./workload.js";
 
 export const uniqueIds = defineWorkload("unique-ids", {
   operations: "requests for new ids",

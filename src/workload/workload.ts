@@ -9,7 +9,13 @@ import type { CheckableWorkload } from "../../checker/workload/workload.js";
 import { createPreset, formatValue, type Options, type Preset, type Values } from "../option.js";
 import type { Op } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
-import type { TxnMapping } from "./txn.js";
+
+export interface TxnMapping {
+  /** The transaction that executes the operation. */
+  steps(f: string, value: Json): readonly MicroOp[];
+  /** The result for the client, from the steps in the store's reply, where `r` and `pop` carry the value they found. */
+  result(f: string, value: Json, done: readonly Json[]): Json;
+}
 
 /** A read changes nothing, so it has failed if it times out. A write may then still take effect. */
 export type OperationKinds<F extends string = string> = { readonly [f in F]: "read" | "write" };

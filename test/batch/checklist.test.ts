@@ -6,7 +6,8 @@ import { createChecklist, drawTest } from "../../src/batch/campaign/draw-test.js
 import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { requireDatabase } from "../../src/config/load.js";
-import { type PlannedTest, requirePlan, withOptions } from "../../src/config/plan.js";
+import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
+import { requirePlan } from "../../src/config/plan.js";
 import { createPlan } from "../../src/config/plans/choose-plan.js";
 import { runTest } from "../../src/config/run-test.js";
 import { planReference } from "../config/plan-test.js";

@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
-import { type LoadedTest, loadDatabase, requireDatabase } from "../../src/config/load.js";
+import { loadDatabase, requireDatabase } from "../../src/config/load.js";
+import { type PlannedTest, withOptions, type LoadedTest } from "../../src/config/loaded-test.js";
 import { omit } from "../../src/config/options.js";
-import { type PlannedTest, requirePlan, withOptions } from "../../src/config/plan.js";
+import { requirePlan } from "../../src/config/plan.js";
 import { listUnpromised } from "../../src/config/possible-faults.js";
 import { runTest } from "../../src/config/run-test.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";

@@ -1,7 +1,8 @@
 /** Shrinks tests of planted bugs. They are simulated, so that the results are deterministic. */
 
 import { expect, test } from "vitest";
-import { type PlannedTest, restoreTest } from "../../src/config/plan.js";
+import type { PlannedTest } from "../../src/config/loaded-test.js";
+import { restoreTest } from "../../src/config/plan.js";
 import { runTest } from "../../src/config/run-test.js";
 import { refutesAny, refutedClaims, reproduceInSimulation } from "../../src/batch/shrink/shrink-run.js";
 import { shrinkTest, type ShrunkTest } from "../../src/batch/shrink/shrink.js";

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import type { TimedFault } from "../../nemesis/index.js";
-import type { PlannedTest } from "../../src/config/plan.js";
 import { applyCandidate, largestCandidate } from "../../src/batch/shrink/candidate.js";
 import { shrinkTest, type ReproduceViolation } from "../../src/batch/shrink/shrink.js";
+import type { PlannedTest } from "../../src/config/loaded-test.js";
 import { listKnownFaults, planReference, withFaults } from "../config/plan-test.js";
 
 const kill = (i: number): TimedFault => ({

@@ -1,8 +1,9 @@
 /** Plans tests of the reference store from options as a suite writes them. */
 
 import type { TimedFault } from "../../nemesis/fault.js";
+import type { PlannedTest } from "../../src/config/loaded-test.js";
 import { type GivenOptions, normalizeOptions } from "../../src/config/options.js";
-import { type PlannedTest, planTest } from "../../src/config/plan.js";
+import { planTest } from "../../src/config/plan.js";
 import { createPlan } from "../../src/config/plans/choose-plan.js";
 import { wrapSchedule } from "../../src/config/plans/written-plan.js";
 import { listFaults } from "../../src/core/trial.js";

@@ -2,7 +2,8 @@
 
 import { expect, test } from "vitest";
 import { loadDatabase } from "../../src/config/load.js";
-import { type PlannedTest, requirePlan, withOptions } from "../../src/config/plan.js";
+import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
+import { requirePlan } from "../../src/config/plan.js";
 import { createPlan } from "../../src/config/plans/choose-plan.js";
 import { sharePlan } from "../../src/config/plans/standard-plan.js";
 import { listFaults, sumDurations, type Trial } from "../../src/core/trial.js";

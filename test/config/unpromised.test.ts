@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { loadDatabase } from "../../src/config/load.js";
-import { planTest, withOptions } from "../../src/config/plan.js";
+import { withOptions } from "../../src/config/loaded-test.js";
+import { planTest } from "../../src/config/plan.js";
 
 /** The faults after which a violation does not count, for a database with these further fields. */
 async function listUnpromised(fields: object, flags: { readonly nodes: string; readonly expect?: string }) {

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { requireDatabase } from "../../src/config/load.js";
-import { requirePlan, withOptions } from "../../src/config/plan.js";
+import { withOptions } from "../../src/config/loaded-test.js";
+import { requirePlan } from "../../src/config/plan.js";
 import { listKnownFaults } from "../config/plan-test.js";
 
 test.each(["reference", "mysql"])("two nodes of %s are partitioned in the shapes that two nodes have", async (name) => {

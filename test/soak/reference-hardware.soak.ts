@@ -2,11 +2,9 @@ import { mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import type { Damage } from "../../nemesis/faults/damage.js";
-import type { DiskFailure } from "../../nemesis/faults/disk.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { type Injector, createInjector } from "../../nemesis/inject/injector.js";
-import type { InjectionResult } from "../../nemesis/system.js";
+import type { InjectionResult, Damage, DiskFailure } from "../../nemesis/system.js";
 import { type ReferenceCluster, startReferenceCluster } from "../../src/reference/start-cluster.js";
 
 const started: { cluster: ReferenceCluster; dir: string }[] = [];

@@ -1,10 +1,10 @@
 /** A simulated transactional store for tests of workloads and checkers: serializable, or with a planted anomaly. */
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
+import type { TxnMapping } from "../../src/workload/workload.js";
 import type { StoreReply, SimulatedStore } from "./simulate-generator.js";
 import { uniformIndex, draw } from "../../checker/base/random.js";
 import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
-import type { TxnMapping } from "../../src/workload/txn.js";
 
 export interface TxnStoreOptions {
   readonly seed: number;

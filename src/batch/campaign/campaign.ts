@@ -5,7 +5,7 @@
 
 import { existsSync, rmSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
-import type { PlannedTest } from "../../config/plan.js";
+import type { PlannedTest } from "../../config/loaded-test.js";
 import { listUnpromised } from "../../config/possible-faults.js";
 import { readRecordedTest } from "../../config/recorded.js";
 import { formatLikeCommand } from "../../config/run-test.js";

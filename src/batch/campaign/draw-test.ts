@@ -11,7 +11,7 @@ import { formatCount, toKebabCase } from "../../../checker/base/text.js";
 import { checkerForWorkload } from "../../../checker/judge.js";
 import { createDraw, type LabelledDraw, pickOne } from "../../../nemesis/schedule/draw.js";
 import { DRAWN_KINDS } from "../../../nemesis/schedule/draw-faults.js";
-import type { LoadedTest } from "../../config/load.js";
+import { type PlannedTest, withOptions, type LoadedTest } from "../../config/loaded-test.js";
 import {
   TEST_OPTIONS,
   type GivenOptions,
@@ -21,15 +21,7 @@ import {
   WORKLOAD_PREFIX,
 } from "../../config/options.js";
 import { readDatabaseSettings } from "../../config/placement.js";
-import {
-  type PlannedTest,
-  planTest,
-  configureCluster,
-  planOnCluster,
-  withOptions,
-  type PlanContext,
-  replanTest,
-} from "../../config/plan.js";
+import { planTest, configureCluster, planOnCluster, type PlanContext, replanTest } from "../../config/plan.js";
 import { createPlan } from "../../config/plans/choose-plan.js";
 import { PLANNED_KINDS } from "../../config/plans/situations.js";
 import {

@@ -6,9 +6,9 @@
 import { rmSync } from "node:fs";
 import { availableParallelism, cpus, freemem } from "node:os";
 import { errorMessage } from "../../../checker/base/text.js";
-import type { PlannedTest } from "../../config/plan.js";
+import type { PlannedTest } from "../../config/loaded-test.js";
 import { chooseNetwork } from "../../config/requirements.js";
-import type { RunTestOptions } from "../../config/run-test.js";
+import type { RunTestOptions } from "../../config/run-test-options.js";
 import { hideSecrets } from "../../core/secrets.js";
 import { sumDurations, type Trial } from "../../core/trial.js";
 import { REFERENCE } from "../../reference/reference.js";

@@ -1,7 +1,8 @@
 /** What `kvtest shrink` reduces: nodes, faults and their durations, the time limit, clients, rate and keys. */
 
 import { type Arbitrary, constant, integer, record, subarray, tuple } from "fast-check";
-import { type PlannedTest, restoreTest } from "../../config/plan.js";
+import type { PlannedTest } from "../../config/loaded-test.js";
+import { restoreTest } from "../../config/plan.js";
 import { createPlan } from "../../config/plans/choose-plan.js";
 import { limitTime } from "../../config/plans/written-plan.js";
 import type { TestSpec } from "../../core/test-spec.js";

@@ -5,7 +5,8 @@
  */
 
 import { restrictFault } from "../../../nemesis/schedule/restrict-fault.js";
-import { type PlannedTest, restoreTest, withOptions } from "../../config/plan.js";
+import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
+import { restoreTest } from "../../config/plan.js";
 import { renameIfCalm } from "../../config/plans/written-plan.js";
 import { changeFaults, listRoles } from "../../core/trial.js";
 

@@ -1,6 +1,6 @@
 /** Finds the shortest series of trials of a run that still shows its violation. */
 
-import type { PlannedTest } from "../../config/plan.js";
+import type { PlannedTest } from "../../config/loaded-test.js";
 import type { Trial } from "../../core/trial.js";
 
 export interface SeriesSearch {

@@ -4,9 +4,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { RunVerdict } from "../../../checker/judge.js";
+import type { PlannedTest } from "../../config/loaded-test.js";
 import { createPlan, listFaultNames } from "../../config/plans/choose-plan.js";
-import { type PlannedTest, restoreTest } from "../../config/plan.js";
-import { type RunTestOptions, runTest } from "../../config/run-test.js";
+import { restoreTest } from "../../config/plan.js";
+import type { RunTestOptions } from "../../config/run-test-options.js";
+import { runTest } from "../../config/run-test.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
 import { shrinkTest, type ShrunkTest, type CandidateResult, type ReproduceViolation } from "./shrink.js";
 

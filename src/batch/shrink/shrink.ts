@@ -8,7 +8,7 @@
  */
 
 import { asyncProperty, check } from "fast-check";
-import type { PlannedTest } from "../../config/plan.js";
+import type { PlannedTest } from "../../config/loaded-test.js";
 import { type Candidate, candidates, isAtMost, applyCandidate, largestCandidate } from "./candidate.js";
 
 /** Tries to reproduce the violation. Returns the seed of the run that did, or null. */

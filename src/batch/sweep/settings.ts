@@ -2,7 +2,8 @@
 
 import { toKebabCase } from "../../../checker/base/text.js";
 import { isFaultSetting, FAULT_SETTINGS } from "../../config/faults.js";
-import { type LoadedTest, requireDatabase } from "../../config/load.js";
+import { requireDatabase } from "../../config/load.js";
+import { type PlannedTest, withOptions, type LoadedTest } from "../../config/loaded-test.js";
 import {
   formatOptions,
   type GivenOptions,
@@ -11,7 +12,7 @@ import {
   TEST_OPTIONS,
   normalizeOptions,
 } from "../../config/options.js";
-import { type PlannedTest, planTest, withOptions } from "../../config/plan.js";
+import { planTest } from "../../config/plan.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import type { ParseResult } from "../../core/test-spec.js";
 import { type Options, type Given, readMeta, formatValue } from "../../option.js";

@@ -12,23 +12,10 @@ import { errorMessage } from "../../../checker/base/text.js";
 import { buildOnMachine, copyFiles, describeCopies, listCopies } from "./container-build.js";
 import { buildImage, type ContainerImage, openImage } from "./container-image.js";
 import * as root from "./container-root.js";
-import type { ClusterDefinition, LaunchCommand, NodeSpec } from "../launch.js";
-import { type Build, type ImageConfig, locateDockerfile, readDockerfile } from "./dockerfile.js";
+import type { ClusterDefinition, LaunchCommand, NodeSpec, NodeDefinition, Container } from "../launch.js";
+import { type ImageConfig, locateDockerfile, readDockerfile } from "./dockerfile.js";
 import { chooseImageUser, ProgramError } from "../installed-program.js";
-import { fillLaunchTemplate, listNodes, type NodeDefinition, resolveNode } from "../node-definition.js";
-
-/** The files of a node. It may change them anywhere; the changes survive a kill, and are kept in its data directory. */
-export interface Container {
-  readonly image?: string;
-  /** Has precedence over `image`. */
-  readonly build?: Build;
-  /** Built instead of an `image` that cannot be pulled. */
-  readonly fallback?: Build;
-  /** By absolute path inside: a file or folder of this machine, of which the node gets a copy; null: an empty folder. */
-  readonly volumes?: { readonly [path: string]: string | null };
-  /** Where programs come from. Default: from the image if podman or Docker can provide it, otherwise from this machine. */
-  readonly programs?: "image" | "machine";
-}
+import { fillLaunchTemplate, listNodes, resolveNode } from "../node-definition.js";
 
 export interface PreparedContainers<Definition> {
   /** Its nodes have commands that enter their file systems. */

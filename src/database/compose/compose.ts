@@ -5,7 +5,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { split } from "shlex";
 import { errorMessage } from "../../../checker/base/text.js";
 import { CLIENTS, NODE_NAME } from "../../../nemesis/system.js";
-import { type Container, isImageOfProgram } from "../../cluster/container/container.js";
+import { isImageOfProgram } from "../../cluster/container/container.js";
 import {
   type Build,
   locateDockerfile,
@@ -13,7 +13,8 @@ import {
   readTcpPorts,
   type Stage,
 } from "../../cluster/container/dockerfile.js";
-import { escapeBraces, type NodeDefinition, type NodeRole } from "../../cluster/node-definition.js";
+import type { NodeDefinition, NodeRole, Container } from "../../cluster/launch.js";
+import { escapeBraces } from "../../cluster/node-definition.js";
 import { expandVariables } from "../../cluster/container/variables.js";
 import { UsageError } from "../../core/usage-error.js";
 import { readInput } from "../../core/inputs.js";

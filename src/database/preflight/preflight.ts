@@ -23,7 +23,6 @@ import {
   DefiniteError,
   hasOwnClient,
   listOperations,
-  type OperationOptions,
 } from "../definition.js";
 import { runForeignCode, runOwnCode } from "../foreign-code.js";
 import { awaitConnected, requireJson } from "../adapter-client.js";
@@ -41,6 +40,7 @@ import {
   TemplateError,
 } from "../templates/template.js";
 import type { DefinitionSource } from "../configure.js";
+import type { Operate, Attempt } from "./attempt.js";
 import {
   describeAbsence,
   describeAbsenceExactly,
@@ -143,21 +143,6 @@ const RETURN_NULL = "return null for a key that does not exist";
 
 const MAY_BE_FAILURE =
   "the reply for a missing key could also mean a failure, so a key that vanishes shows only as reads that fail, and deletes are not tested; if it never means a failure, rename absentOrFailed to absent";
-
-export type Operate = (
-  client: DatabaseClient & Required<Pick<DatabaseClient, "read" | "write">>,
-  options: OperationOptions,
-) => Promise<Json | void>;
-
-export interface Attempt {
-  readonly node: string;
-  /** Undefined: the operation failed. */
-  readonly value: Json | undefined;
-  readonly error: unknown;
-  /** Null: none came, or it cannot be parsed. Of a `client`: its result or its error. */
-  readonly reply: ParsedReply | null;
-  readonly lines: readonly string[];
-}
 
 /** A key of the preflight, and the node that wrote it. */
 interface Written {

@@ -10,7 +10,7 @@ import { formatText, previewValue } from "../encoding.js";
 import { AbsentOrFailed, isMismatch, readValue } from "../templates/template-client.js";
 import { listPlaces, type Templates } from "../templates/protocols.js";
 import { isOk, isSuccess } from "../templates/template.js";
-import type { Attempt, Operate } from "./preflight.js";
+import type { Attempt, Operate } from "./attempt.js";
 
 /** A store whose requests work with plain keys and numbers. */
 export interface TriedStore {

@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import type { DiskFailure } from "../../../nemesis/faults/disk.js";
 import { readProcessId } from "../../../nemesis/host/processes.js";
 import { createFaultyDisk, explainNoDiskFaults } from "../../../nemesis/host/faulty-disk.js";
+import type { DiskFailure } from "../../../nemesis/system.js";
 import { freshDir } from "../../cli/kvtest.js";
 
 const canRun = explainNoDiskFaults() === null || process.env["CI"] === "true";

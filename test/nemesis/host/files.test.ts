@@ -12,9 +12,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { Damage } from "../../../nemesis/faults/damage.js";
 import { damageFiles, listOwnFiles, wipeFolder } from "../../../nemesis/host/files.js";
 import { createDraw } from "../../../nemesis/schedule/draw.js";
+import type { Damage } from "../../../nemesis/system.js";
 
 /** Damages a file with this content and returns the description and what is left. */
 function damage(content: Buffer, how: Damage): readonly [string | null, Buffer] {

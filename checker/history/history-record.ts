@@ -1,0 +1,146 @@
+/** One record of a history file, with its fields as codes. It is an event or a whole call. */
+
+import {
+  ABSENT,
+  END,
+  ERROR,
+  F,
+  FAULT,
+  INDEX,
+  KEY,
+  NODE,
+  PHASE,
+  PROCESS,
+  RESULT,
+  SIBLINGS,
+  TIME,
+  TYPE,
+  VALUE,
+} from "./record-constants.js";
+import { INFO_WORD, INVOKE } from "./values.js";
+
+/**
+ * What a record can say. `unknown`: true if the outcome is unknown. `expected`: what a cas compares with. `version`: the one
+ * that a put replaces. `result-version`: the one that a get returned. `final`: true for reads after all faults have ended.
+ */
+export const FIELDS = [
+  "index",
+  "process",
+  "type",
+  "f",
+  "key",
+  "value",
+  "result",
+  "node",
+  "error",
+  "siblings",
+  "phase",
+  "fault",
+  "final",
+  "unknown",
+  "expected",
+  "version",
+  "result-version",
+  "time",
+  "start",
+  "end",
+] as const;
+
+export type Field = (typeof FIELDS)[number];
+
+/** Whether a code is that of invoke, ok, fail or info. */
+export const isType = (code: number): boolean => code <= INVOKE && code >= INFO_WORD;
+
+export class HistoryRecord {
+  /** The line where the record begins, from 1. */
+  line = 0;
+  index = ABSENT;
+  process = ABSENT;
+  type = ABSENT;
+  f = ABSENT;
+  key = ABSENT;
+  /** Also ABSENT for a transaction, whose micro-operations are stored separately. */
+  value = ABSENT;
+  result = ABSENT;
+  node = ABSENT;
+  error = ABSENT;
+  siblings = ABSENT;
+  phase = ABSENT;
+  fault = ABSENT;
+  final = ABSENT;
+  unknown = ABSENT;
+  expected = ABSENT;
+  version = ABSENT;
+  resultVersion = ABSENT;
+  /** A hash of the members that no rule mentions; 0 if there are none. */
+  unused = 0;
+  /** Whether the type rests on a guess, or could not be determined, which was reported. */
+  isGuess = false;
+  isRefused = false;
+  /** Relative to the file's first time if times are dates. NaN if missing, -Infinity if it is no time. */
+  time = Number.NaN;
+  start = Number.NaN;
+  end = Number.NaN;
+  isTransaction = false;
+
+  /** `field`: the number of a field that is a code. Ignores others. */
+  set(field: number, code: number): void {
+    switch (field) {
+      case INDEX:
+        this.index = code;
+        break;
+      case PROCESS:
+        this.process = code;
+        break;
+      case TYPE:
+        this.type = code;
+        break;
+      case F:
+        this.f = code;
+        break;
+      case KEY:
+        this.key = code;
+        break;
+      case VALUE:
+        this.value = code;
+        break;
+      case RESULT:
+        this.result = code;
+        break;
+      case NODE:
+        this.node = code;
+        break;
+      case ERROR:
+        this.error = code;
+        break;
+      case SIBLINGS:
+        this.siblings = code;
+        break;
+      case PHASE:
+        this.phase = code;
+        break;
+      case FAULT:
+        this.fault = code;
+        break;
+      default:
+        this.#setRare(FIELDS[field], code);
+    }
+  }
+
+  #setRare(field: Field | undefined, code: number): void {
+    if (field === "result-version") this.resultVersion = code;
+    else if (field === "final" || field === "unknown" || field === "expected" || field === "version")
+      this[field] = code;
+  }
+
+  clear(): void {
+    this.index = this.process = this.type = this.f = this.key = this.value = this.result = ABSENT;
+    this.node = this.error = this.siblings = this.phase = this.fault = ABSENT;
+    this.final = this.unknown = this.expected = this.version = this.resultVersion = ABSENT;
+    this.unused = 0;
+    this.time = this.start = this.end = Number.NaN;
+    this.isTransaction = this.isGuess = this.isRefused = false;
+  }
+}
+
+export const isTime = (field: number): boolean => field >= TIME && field <= END;

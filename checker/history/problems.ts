@@ -1,0 +1,19 @@
+/** Collects what is wrong with a history file, each problem with its line. */
+
+/** A problem of the input. Lines start at 1; 0 stands for the whole file. */
+export interface Problem {
+  readonly line: number;
+  readonly message: string;
+}
+
+const PROBLEMS_MAX = 100;
+
+export class Problems {
+  readonly list: Problem[] = [];
+  count = 0;
+
+  add(line: number, message: string): void {
+    this.count++;
+    if (this.list.length < PROBLEMS_MAX) this.list.push({ line, message });
+  }
+}

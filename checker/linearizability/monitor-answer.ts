@@ -1,0 +1,3 @@
+/** The answer that the monitors of all data types give. */
+
+export type MonitorAnswer = "valid" | "invalid" | "declined";

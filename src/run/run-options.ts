@@ -1,0 +1,27 @@
+/** What the run loop needs to know besides the test. */
+
+import type { RemoteHost } from "../cluster/remote-host.js";
+import type { RunObserver } from "../core/observer.js";
+import type { SuiteTestReference } from "../core/test-spec.js";
+import type { ClusterKeeper } from "./cluster-session.js";
+import type { MessageRetention } from "./judge-run.js";
+
+export interface RunOptions {
+  readonly out: string;
+  /** The command line that repeats the run, including the seed. If it ends with `--like`, the run directory is added. */
+  readonly command: string;
+  /** The suite and test that the run belongs to. */
+  readonly suite?: SuiteTestReference;
+  /** The host of each node, if `test.network` is "hosts". They are closed at the end. */
+  readonly hosts?: readonly RemoteHost[];
+  /** When aborted, the run reverts its faults, stops, and checks what was recorded. */
+  readonly signal: AbortSignal;
+  readonly observer: RunObserver;
+  readonly allowVacuous: boolean;
+  /** End the trials at the first detected violation. The final phase follows as usual. */
+  readonly failFast?: boolean;
+  /** Which link messages to keep: those around a violation (default), all (the latest 131,072), or none. */
+  readonly messages?: MessageRetention;
+  /** Has the cluster of the run before, and keeps it if this run finds nothing. Default: the run has a cluster of its own. */
+  readonly keeper?: ClusterKeeper;
+}
