@@ -3,7 +3,7 @@
 import { defineConfig } from "vitest/config";
 
 export const UNIT_TESTS = [
-  "test/{checker,config,workload}/**/*.test.ts",
+  "test/{checker,config,plan,workload}/**/*.test.ts",
   "test/checker/history/outcome.test.ts",
   "test/nemesis/schedule/**/*.test.ts",
   "test/nemesis/{timings,run-schedule,network/latency}.test.ts",

@@ -4,9 +4,9 @@ import { rmSync } from "node:fs";
 import type { PlannedTest } from "../config/loaded-test.js";
 import type { RunTestOptions } from "../config/run-test-options.js";
 import { runTest } from "../config/run-test.js";
-import { readHistoryFile } from "../run/history-file.js";
+import { readHistoryFile } from "../directory/history-file.js";
 import type { JudgedHistory } from "../run/result.js";
-import { findHistory, readConfig, readVerdict } from "../run/run-directory.js";
+import { findHistory, readConfig, readVerdict } from "../directory/run-directory.js";
 import { summarizeOutcome } from "./campaign/run-outcome.js";
 import { measureRun } from "./sweep/figures.js";
 

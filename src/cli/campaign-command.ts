@@ -36,8 +36,8 @@ import {
 import { duration, integer, parseValue, PERCENT, someOf, type Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { PAGE_FILES } from "../report/page-summary.js";
-import { writeOutput, formatRunId } from "../run/create-run.js";
-import { updateIndex, updateIndexAbove } from "../run/update-index.js";
+import { writeOutput, formatRunId } from "../directory/create-run.js";
+import { updateIndex, updateIndexAbove } from "../directory/update-index.js";
 import { exitCodeOf, UsageError, warn } from "./exit.js";
 import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";
 import { describeNextStep } from "./pages.js";

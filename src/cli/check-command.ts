@@ -3,12 +3,12 @@
 import { Command } from "commander";
 import { CLAIM_NAMES } from "../../checker/judge.js";
 import { MODEL_NAMES } from "../../checker/model/models.js";
-import { checkPath, type CheckResult } from "../run/check-path.js";
-import { inputInWords } from "../run/check-input.js";
-import { type CheckFlags, MAP_OPTION } from "../run/check-options.js";
-import { CHECK_SETTINGS, CHECKABLE_NAMES } from "../run/check-subject.js";
-import { addFindings } from "../report/diagnosis-text.js";
-import type { Diagnosis } from "../report/violations.js";
+import { checkPath, type CheckResult } from "../check/check-path.js";
+import { inputInWords } from "../check/check-input.js";
+import { type CheckFlags, MAP_OPTION } from "../check/check-options.js";
+import { CHECK_SETTINGS, CHECKABLE_NAMES } from "../check/check-subject.js";
+import { addFindings } from "../diagnosis/diagnosis-text.js";
+import type { Diagnosis } from "../diagnosis/violations.js";
 import { requireNoInput } from "../core/inputs.js";
 import { describeFailure, exitCodeOf, warn } from "./exit.js";
 import { filterHelp } from "./given-options.js";
@@ -99,8 +99,8 @@ async function explain(path: string, answer: CheckResult): Promise<Diagnosis & P
   const { config, history, verdict } = answer;
   if (verdict.status !== "invalid" && history.run === undefined) return { verdict, violations: [], table: null };
   const [{ readMessages }, { diagnose }] = await Promise.all([
-    import("../run/run-directory.js"),
-    import("../report/violations.js"),
+    import("../directory/run-directory.js"),
+    import("../diagnosis/violations.js"),
   ]);
   const diagnosis = diagnose({ ...answer, messages: config === null ? [] : readMessages(path) });
   return { ...diagnosis, verdict: addFindings(verdict, diagnosis.violations) };

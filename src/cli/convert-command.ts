@@ -7,11 +7,11 @@ import { pipeline } from "node:stream/promises";
 import { Command } from "commander";
 import { lossesOf, OUTPUT_FORMATS, type OutputFormat, writeHistory } from "../../checker/history/convert.js";
 import { FORMATS } from "../../checker/history/reader.js";
-import { writeOutput } from "../run/create-run.js";
-import { recordRunAsInput, RUN_FILES } from "../run/files.js";
-import { isRunDirectory, readHistoryFile } from "../run/history-file.js";
-import { describeOperations, onlyKeys, refusal } from "../run/check-input.js";
-import { MAP_OPTION, readMapping } from "../run/check-options.js";
+import { writeOutput } from "../directory/create-run.js";
+import { recordRunAsInput, RUN_FILES } from "../directory/files.js";
+import { isRunDirectory, readHistoryFile } from "../directory/history-file.js";
+import { describeOperations, onlyKeys, refusal } from "../check/check-input.js";
+import { MAP_OPTION, readMapping } from "../check/check-options.js";
 import { UsageError } from "./exit.js";
 
 interface Flags {

@@ -9,7 +9,7 @@ import { readUndoJournal } from "../../nemesis/host/undo-journal.js";
 import { heal } from "../../nemesis/index.js";
 import { openHosts } from "../cluster/open-hosts.js";
 import { HOST_OPTIONS } from "../config/options.js";
-import { isDirectory } from "../run/files.js";
+import { isDirectory } from "../directory/files.js";
 import { listJournals } from "../run/journals.js";
 import { EXIT, UsageError } from "./exit.js";
 import { addOptions } from "./test-options.js";

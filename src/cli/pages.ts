@@ -2,7 +2,7 @@
 
 import { relative } from "node:path";
 import { packageFile } from "../../nemesis/host/package-file.js";
-import { ADVICE, type NextStep } from "../report/next-step.js";
+import { ADVICE, type NextStep } from "../diagnosis/next-step.js";
 
 /** `page`: below src/docs. The path is relative if kvtest is installed below the working directory. */
 export function locatePage(page: string): string {

@@ -5,7 +5,7 @@ import { hideValues } from "../core/secrets.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { forgetInputs } from "../core/inputs.js";
 import { isForeignError } from "../database/foreign-code.js";
-import { escapeInvisible } from "../report/chart/html.js";
+import { escapeInvisible } from "../diagnosis/format.js";
 import { COMMAND_GROUPS, type CommandEntry, COMMANDS } from "./commands.js";
 import { AlreadyDone, describeFailure, EXIT } from "./exit.js";
 import { locatePage } from "./pages.js";

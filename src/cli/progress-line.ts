@@ -2,9 +2,8 @@
 
 import type { ScheduleEvent } from "../../nemesis/index.js";
 import { type RunObserver, completeObserver } from "../core/observer.js";
-import { truncate } from "../report/chart/format.js";
-import { escapeInvisible } from "../report/chart/html.js";
-import { describeRecordedFault } from "../report/fault-text.js";
+import { truncate, escapeInvisible } from "../diagnosis/format.js";
+import { describeRecordedFault } from "../diagnosis/fault-text.js";
 import type { Shutdown } from "./signals.js";
 
 const TERMINAL_EVERY_MS = 100;

@@ -3,11 +3,11 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Command } from "commander";
-import { checkEverything } from "../run/check-path.js";
+import { checkEverything } from "../check/check-path.js";
 import { isUsageError } from "../core/usage-error.js";
-import { truncate } from "../report/chart/format.js";
-import { listRuns, type RunSummary, RUN_FILES, isDirectory } from "../run/archive.js";
-import { listEntries, locateIndex, updateIndex, updateIndexAbove } from "../run/update-index.js";
+import { truncate } from "../diagnosis/format.js";
+import { listRuns, type RunSummary, RUN_FILES, isDirectory } from "../directory/archive.js";
+import { listEntries, locateIndex, updateIndex, updateIndexAbove } from "../directory/update-index.js";
 import { UsageError, warn } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { openReport } from "./open-report.js";

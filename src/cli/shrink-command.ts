@@ -19,10 +19,10 @@ import {
 } from "../batch/shrink/shrink-run.js";
 import type { CandidateResult } from "../batch/shrink/shrink.js";
 import { duration, integer, parseValue } from "../option.js";
-import { formatNumber, formatDuration, formatPercent } from "../report/chart/format.js";
-import { describeFault } from "../report/fault-text.js";
-import { RUN_FILES, isDirectory } from "../run/files.js";
-import { readConfig, readVerdict } from "../run/run-directory.js";
+import { formatNumber, formatDuration, formatPercent } from "../diagnosis/format.js";
+import { describeFault } from "../diagnosis/fault-text.js";
+import { RUN_FILES, isDirectory } from "../directory/files.js";
+import { readConfig, readVerdict } from "../directory/run-directory.js";
 import { EXIT, UsageError } from "./exit.js";
 import { handleShutdown, type Shutdown } from "./signals.js";
 

@@ -5,9 +5,9 @@ import { describeLostWrites } from "../../checker/run/lost-writes.js";
 import type { PerformanceDetails } from "../../checker/run/performance-details.js";
 import { describeAvailability, describeUnsent } from "../../checker/run/performance-text.js";
 import { findDetails } from "../../checker/verdict.js";
-import { escapeInvisible } from "../report/chart/html.js";
-import { formatFindings, formatTrialTable, listUndecided, wrap } from "../report/diagnosis-text.js";
-import { abbreviateList, abbreviateUntested, type Diagnosed, outlineVerdict } from "../report/outline.js";
+import { escapeInvisible } from "../diagnosis/format.js";
+import { formatFindings, formatTrialTable, listUndecided, wrap } from "../diagnosis/diagnosis-text.js";
+import { abbreviateList, abbreviateUntested, type Diagnosed, outlineVerdict } from "../diagnosis/outline.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
 

@@ -60,17 +60,17 @@ import { integer, parseValue } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { MODE_NAMES, MODES } from "../reference/modes/modes.js";
 import { DEFAULT_STORE_NODES } from "../reference/settings.js";
-import { escapeInvisible } from "../report/chart/html.js";
+import { escapeInvisible } from "../diagnosis/format.js";
 import { renderSvgFile } from "../report/chart/svg-chart.js";
-import { writeFileAtomically, writeJson, writeOutput } from "../run/create-run.js";
-import { updateIndex, updateIndexAbove } from "../run/update-index.js";
+import { writeFileAtomically, writeJson, writeOutput } from "../directory/create-run.js";
+import { updateIndex, updateIndexAbove } from "../directory/update-index.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { EXIT, exitCodeOf, UsageError, warn } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { TimeEstimate, relativePath } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { addHiddenOptions } from "./test-options.js";
-import { wrap } from "../report/diagnosis-text.js";
+import { wrap } from "../diagnosis/diagnosis-text.js";
 import { readTerminalStyle } from "./verdict-text.js";
 
 interface Flags {

@@ -6,7 +6,7 @@
 import { type Command, Option } from "commander";
 import { formatTable, toKebabCase, invalidValue } from "../../checker/base/text.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
-import { FAULT_SETTINGS, findKinds } from "../config/faults.js";
+import { FAULT_SETTINGS } from "../config/faults.js";
 import {
   NEMESIS_OPTIONS,
   type GivenOptions,
@@ -14,6 +14,7 @@ import {
   normalizeOptions,
   WORKLOAD_PREFIX,
 } from "../config/options.js";
+import { findKinds } from "../plan/drawn-faults.js";
 import { type Options, readMeta } from "../option.js";
 import { MODE_NAMES, MODES } from "../reference/modes/modes.js";
 import { findModes, SHARED_SETTINGS } from "../reference/settings.js";

@@ -9,9 +9,9 @@ import { drawCounterexample } from "../../checker/counterexample/picture.js";
 import type { Counterexample, LinearizabilityDetails } from "../../checker/linearizability/details.js";
 import { listOrderLines, listSteps } from "../../checker/counterexample/steps.js";
 import type { Validity, Verdict } from "../../checker/verdict.js";
-import { explainPattern } from "../report/patterns.js";
-import { wrap } from "../report/diagnosis-text.js";
-import { escapeInvisible } from "../report/chart/html.js";
+import { escapeInvisible } from "../diagnosis/format.js";
+import { explainPattern } from "../diagnosis/patterns.js";
+import { wrap } from "../diagnosis/diagnosis-text.js";
 
 const COLOUR = { valid: "green", unknown: "yellow", invalid: "red" } as const;
 

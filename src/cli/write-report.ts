@@ -1,12 +1,12 @@
 /** Writes the report of a checked run or history as a page. */
 
 import { basename } from "node:path";
-import type { CheckResult } from "../run/check-path.js";
+import type { CheckResult } from "../check/check-path.js";
 import { renderReport } from "../report/report.js";
-import { isDirectory } from "../run/archive.js";
-import { writeOutput } from "../run/create-run.js";
-import { readNodeLogs } from "../run/node-logs.js";
-import { readMessages, readTraces } from "../run/run-directory.js";
+import { isDirectory } from "../directory/archive.js";
+import { writeOutput } from "../directory/create-run.js";
+import { readNodeLogs } from "../directory/node-logs.js";
+import { readMessages, readTraces } from "../directory/run-directory.js";
 
 /** `path`: the run directory or history, or - for standard input. */
 export async function writeReport(file: string, path: string, result: CheckResult): Promise<void> {

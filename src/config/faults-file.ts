@@ -8,10 +8,10 @@ import { readScript } from "../../nemesis/schedule/script.js";
 import { readInput } from "../core/inputs.js";
 import type { ParseResult, TestSpec } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
-import { parseTrials } from "../run/config-file.js";
-import { isDirectory } from "../run/files.js";
-import { readTrials } from "../run/run-directory.js";
-import { wrapSchedule } from "./plans/written-plan.js";
+import { parseTrials } from "../directory/config-file.js";
+import { isDirectory } from "../directory/files.js";
+import { readTrials } from "../directory/run-directory.js";
+import { wrapSchedule } from "../plan/written-plan.js";
 
 /** Whether the value of `--faults` is the schedule itself, such as "at 2s kill leader for 1s". */
 const isStatement = (faults: string): boolean => /^at\s/i.test(faults);

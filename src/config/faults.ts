@@ -88,9 +88,6 @@ export const FAULT_SETTINGS: Options = Object.fromEntries(
 export const isFaultSetting = (name: string): boolean =>
   name.includes(".") && Object.hasOwn(SETTINGS, name.split(".")[0]!);
 
-/** The kinds of faults that have this setting. */
-export const findKinds = (setting: string): readonly string[] => FAULT_PARAMS.get(setting)?.kinds ?? ["partition"];
-
 /** A kind of fault that a test draws: one of kvtest's, or your own. */
 export type FaultSource = { readonly name: DrawnKind; readonly set?: Given } | CustomFault;
 

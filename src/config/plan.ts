@@ -24,9 +24,9 @@ import {
 } from "./options.js";
 import { readPlacement, readDatabaseSettings } from "./placement.js";
 import { withoutFaults, expandAllFaults, chooseFaultsOfPlan } from "./possible-faults.js";
-import { findPlanProblems, listFaultNames, readNemesis } from "./plans/choose-plan.js";
-import { createStandardPlan } from "./plans/standard-plan.js";
-import { limitTime } from "./plans/written-plan.js";
+import { findPlanProblems, listFaultNames, readNemesis } from "./choose-plan.js";
+import { createStandardPlan } from "../plan/standard-plan.js";
+import { limitTime } from "../plan/written-plan.js";
 
 /** `freshSeed`: for a test without one. */
 export function planTest(loaded: LoadedTest, freshSeed = randomInt(2 ** 32)): ParseResult<PlannedTest> {

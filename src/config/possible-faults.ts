@@ -9,7 +9,7 @@ import { type Hazard, HAZARDS } from "../core/database.js";
 import type { ParseResult, TestSpec } from "../core/test-spec.js";
 import type { PlannedTest } from "./loaded-test.js";
 import { NEMESIS_OPTIONS, type GivenOptions, omit, splitSettings, mergeOptions } from "./options.js";
-import { PLANNED_KINDS } from "./plans/situations.js";
+import { PLANNED_KINDS } from "../plan/situations.js";
 
 /** A hazard is a whole kind, or those of its faults in which a parameter has one of these values. */
 const HAZARDOUS: {

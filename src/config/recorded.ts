@@ -6,7 +6,7 @@ import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN } from "../core/secrets.js";
 import type { ParseResult, ScheduledTest, RunConfig, TestSpec, SuiteTestReference } from "../core/test-spec.js";
 import { formatValue } from "../option.js";
-import { readConfig, readTrials } from "../run/run-directory.js";
+import { readConfig, readTrials } from "../directory/run-directory.js";
 import { isBuiltIn, loadDatabase } from "./load.js";
 import { type PlannedTest, withOptions, type LoadedTest } from "./loaded-test.js";
 import type { GivenOptions } from "./options.js";

@@ -13,7 +13,7 @@ import type { TestSpec } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
-import { escapeInvisible } from "../report/chart/html.js";
+import { escapeInvisible } from "../diagnosis/format.js";
 import type { PlannedTest } from "./loaded-test.js";
 import { HOST_OPTIONS } from "./options.js";
 

@@ -18,7 +18,7 @@ import type {
 } from "../core/database.js";
 import { guaranteeAll, type Guarantees } from "../core/guarantees.js";
 import { isRegister, type TestSpec } from "../core/test-spec.js";
-import { isDiskFull } from "../run/full-disk.js";
+import { isDiskFull } from "../directory/full-disk.js";
 import { UsageError } from "../core/usage-error.js";
 import { recordInput } from "../core/inputs.js";
 import { createDatabaseClient, type DatabaseDefinition, hasOwnClient, listOperations } from "./definition.js";

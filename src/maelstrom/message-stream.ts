@@ -2,7 +2,7 @@
 
 import type { ChildProcess } from "node:child_process";
 import { appendFileSync } from "node:fs";
-import { readEnd } from "../run/node-logs.js";
+import { readEnd } from "../directory/node-logs.js";
 import type { Message } from "./message.js";
 
 interface MessageStreamOptions {

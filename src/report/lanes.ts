@@ -5,8 +5,8 @@ import type { History } from "../../checker/history/operation.js";
 import { listLeaderships } from "../../checker/run/leaders.js";
 import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
 import { definitionOf, FAULT_KINDS } from "../../nemesis/fault.js";
-import { cutLinks, isEffective, listNodes } from "./causes.js";
-import { collectFaults, type RecordedFault } from "./chart/spans.js";
+import { cutLinks, isEffective, listNodes } from "../diagnosis/causes.js";
+import { collectFaults, type RecordedFault } from "../diagnosis/spans.js";
 import type { NodeState } from "./plot-legend.js";
 
 export interface Lanes {

@@ -8,7 +8,7 @@
 
 import { clientOf, type History, type Operation } from "../../checker/history/operation.js";
 import { classifyOperations } from "../../checker/run/samples.js";
-import { truncate, formatOperation, toShownOperation } from "./chart/format.js";
+import { truncate, formatOperation, toShownOperation } from "../diagnosis/format.js";
 
 const COLUMNS = [
   "invoked",

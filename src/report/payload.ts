@@ -7,9 +7,9 @@ import type { Lanes } from "./lanes.js";
 import type { PackedOperations } from "./packed.js";
 import type { NodeLog } from "./report-input.js";
 import type { Sentence } from "../../checker/sentence.js";
-import type { Trace } from "./trace.js";
-import type { TrialTable } from "./trial-table.js";
-import type { IllustratedViolation } from "./violations.js";
+import type { Trace } from "../diagnosis/trace.js";
+import type { TrialTable } from "../diagnosis/trial-table.js";
+import type { IllustratedViolation } from "../diagnosis/violations.js";
 
 export interface Payload {
   readonly status: Validity;

@@ -17,7 +17,7 @@ import {
   formatLatency,
   NOT_MEASURED,
 } from "../../checker/run/performance-text.js";
-import { formatDuration, formatNumber, formatPercent, formatRate, truncate } from "./chart/format.js";
+import { formatDuration, formatNumber, formatPercent, formatRate, truncate } from "../diagnosis/format.js";
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
 import { OUTCOMES, PERCENTILES } from "./plot-legend.js";
 

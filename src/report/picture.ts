@@ -9,12 +9,19 @@ import type { Json } from "../../checker/history/event.js";
 import type { ShownTransaction } from "../../checker/isolation/details.js";
 import type { LongestOrder, ShownOperation } from "../../checker/linearizability/details.js";
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
-import { formatDuration, formatJson, formatKey, formatOperation, formatPredicate, truncate } from "./chart/format.js";
+import {
+  formatDuration,
+  formatJson,
+  formatKey,
+  formatOperation,
+  formatPredicate,
+  truncate,
+} from "../diagnosis/format.js";
 import { isPredicateStep, isReadStep } from "../../checker/model/signatures.js";
 import { formatCount } from "../../checker/base/text.js";
 import type { FaultOnPage, Payload } from "./payload.js";
 import { sentenceText } from "../../checker/sentence.js";
-import type { IllustratedViolation, Picture, Violation } from "./violations.js";
+import type { IllustratedViolation, Picture, Violation } from "../diagnosis/violations.js";
 
 /** Below this width labels are shorter and stand above their rows. */
 const SMALL = 560;

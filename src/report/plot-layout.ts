@@ -1,7 +1,7 @@
 /** Where the plots show their figures, and the bands and names of faults. */
 
 import type { TimeRange } from "../../checker/run/performance-details.js";
-import { escapeInvisible } from "./chart/html.js";
+import { escapeInvisible } from "../diagnosis/format.js";
 import type { FaultOnPage } from "./payload.js";
 
 interface Seconds {

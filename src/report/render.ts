@@ -5,7 +5,7 @@ import { measurePerformance } from "../../checker/run/performance.js";
 import { type Html, html } from "./chart/html.js";
 import type { PackedOperations } from "./packed.js";
 import { buildPageContent } from "./page-data.js";
-import { describeSubject, type Subject } from "./describe.js";
+import { describeSubject, type Subject } from "../diagnosis/describe.js";
 import { NODE_STATES, OUTCOMES } from "./plot-legend.js";
 import { renderHeader } from "./header.js";
 import type { Payload } from "./payload.js";

@@ -4,8 +4,8 @@ import type { History } from "../../checker/history/operation.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig } from "../core/test-spec.js";
-import type { Trace } from "./trace.js";
-import type { Diagnosis } from "./violations.js";
+import type { Trace } from "../diagnosis/trace.js";
+import type { Diagnosis } from "../diagnosis/violations.js";
 
 export type { RunVerdict };
 

@@ -1,6 +1,6 @@
 /** The page that lists the runs, suites, sweeps and campaigns of a directory. Its links are relative, so it works without a server. */
 
-import { formatStart } from "./chart/format.js";
+import { formatStart } from "../diagnosis/format.js";
 import { type Content, html, trusted } from "./chart/html.js";
 import { renderVerdictIcon } from "./chart/verdict-icon.js";
 import { renderDocument } from "./document.js";

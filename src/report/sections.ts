@@ -13,14 +13,14 @@ import {
   formatNumber,
   formatPredicate,
   formatTime,
-} from "./chart/format.js";
+} from "../diagnosis/format.js";
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
 import { renderVerdictIcon } from "./chart/verdict-icon.js";
 import type { Check, Payload, Summary } from "./payload.js";
 import { drawFaults, drawViolation, FAULTS_MAX } from "./picture.js";
 import type { Phrase, Sentence } from "../../checker/sentence.js";
-import { renderTrace } from "./trace.js";
-import { explainTable, listTableCells, type TrialTable } from "./trial-table.js";
+import { type Trace, findKey } from "../diagnosis/trace.js";
+import { explainTable, listTableCells, type TrialTable } from "../diagnosis/trial-table.js";
 
 /** Names in a sentence are buttons. They highlight the client, node, key or fault, and filter by it. */
 const renderPhrase = (phrase: Phrase): Content =>
@@ -260,3 +260,14 @@ ${
 
 export const countText = (count: number, one: string): string =>
   `${formatNumber(count)} ${one}${count === 1 ? "" : "s"}`;
+
+export function renderTrace(trace: Trace | null): Html {
+  if (trace === null || trace.lines.length === 0) return EMPTY_HTML;
+  const { key, lines } = trace;
+  const highlight = (text: string) =>
+    key === null ? text : findKey(text, key).map((part, i) => (i === 0 ? part : html`<mark>${key}</mark>${part}`));
+  return html`<div class="trace" tabindex="0" role="region" aria-label="Requests, replies and logs"><table><caption>Requests, replies and logs at that time. A log line may be up to 20 ms older than shown.</caption>${lines.map(
+    ({ time, source, text }) =>
+      html`<tr class="${source.includes(".log:") ? "logged" : "sent"}"><td>${formatTime(time, 3)}</td><th scope="row">${source}</th><td>${highlight(text)}</td></tr>`,
+  )}</table></div>`;
+}

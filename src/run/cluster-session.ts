@@ -10,9 +10,9 @@ import type { UndoJournal } from "../../nemesis/index.js";
 import type { ConfiguredDatabase, StartContext, StartedDatabase } from "../core/database.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { type FaultNeeds, mergeNeeds, NO_NEEDS } from "../core/trial.js";
-import { createDirectory } from "./create-run.js";
+import { createDirectory } from "../directory/create-run.js";
 import { createJournal, type JournalFile } from "./journals.js";
-import { hideSecretsInLogs } from "./node-logs.js";
+import { hideSecretsInLogs } from "../directory/node-logs.js";
 
 export class ClusterSession {
   /** The nodes write to `data/` and `logs/` in this directory. */

@@ -8,7 +8,7 @@
 import type { Client, Completion, OpenClient } from "../core/client.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import type { GeneratorContext, Generator, Invocation } from "../workload/generator.js";
-import type { HistoryWriter } from "./history-writer.js";
+import type { HistoryWriter } from "../directory/history-writer.js";
 
 export interface InterpretOptions {
   readonly generator: Generator;

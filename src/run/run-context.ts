@@ -13,7 +13,7 @@ import type { Plan, SharedPlan, Trial } from "../core/trial.js";
 import { createLoad } from "../core/load.js";
 import { findProbe, type WorkloadParameters } from "../workload/workload.js";
 import { addCustomFaults } from "./custom-faults.js";
-import type { HistoryWriter } from "./history-writer.js";
+import type { HistoryWriter } from "../directory/history-writer.js";
 import { ClientThreads } from "./interpreter.js";
 import { Pacer } from "./pacer.js";
 import { Prober } from "./prober.js";

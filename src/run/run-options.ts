@@ -4,7 +4,7 @@ import type { RemoteHost } from "../cluster/remote-host.js";
 import type { RunObserver } from "../core/observer.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
 import type { ClusterKeeper } from "./cluster-session.js";
-import type { MessageRetention } from "./judge-run.js";
+import type { MessageRetention } from "../check/judge-run.js";
 
 export interface RunOptions {
   readonly out: string;

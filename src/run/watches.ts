@@ -3,7 +3,7 @@
 import type { NodeExit } from "../../checker/run/run-record.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { READ_ONLY, READ_ONLY_ADVICE } from "../cluster/node-files.js";
-import { describeFullDisk, isDiskFull } from "./full-disk.js";
+import { describeFullDisk, isDiskFull } from "../directory/full-disk.js";
 import type { ConnectedRun, Run } from "./run-context.js";
 
 /** Collects the exits of nodes from the beginning, and records them once the history has begun. */

@@ -8,7 +8,7 @@ import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { requireDatabase } from "../../src/config/load.js";
 import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
 import { requirePlan } from "../../src/config/plan.js";
-import { createPlan } from "../../src/config/plans/choose-plan.js";
+import { createPlan } from "../../src/config/choose-plan.js";
 import { runTest } from "../../src/config/run-test.js";
 import { planReference } from "../config/plan-test.js";
 

@@ -4,7 +4,7 @@ import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { restrictFault } from "../../nemesis/schedule/restrict-fault.js";
 import { restrictToNodes } from "../../src/batch/shrink/fewer-nodes.js";
 import { scaleQuorum } from "../../src/reference/modes/mode.js";
-import { parseConfigFile } from "../../src/run/config-file.js";
+import { parseConfigFile } from "../../src/directory/config-file.js";
 import { planReference } from "../config/plan-test.js";
 import { drawSchedule } from "../nemesis/draw-schedule.js";
 import { storeOf } from "../reference/simulate.js";

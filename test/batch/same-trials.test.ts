@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { equalizeTrials } from "../../src/batch/sweep/same-trials.js";
 import { loadDatabases, planSetting, type Setting } from "../../src/batch/sweep/settings.js";
-import { createPlan } from "../../src/config/plans/choose-plan.js";
+import { createPlan } from "../../src/config/choose-plan.js";
 
 const databases = await loadDatabases([{}]);
 const SHORT = { simulate: "", nemesis: "partition", timeLimit: "11" };

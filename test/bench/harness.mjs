@@ -10,7 +10,7 @@ import { RegisterClient } from "../../dist/src/reference/register-client.js";
 import { configureStore } from "../../dist/src/reference/settings.js";
 import { timeLimit } from "../../dist/src/workload/bounds.js";
 import { ClientThreads, interpret } from "../../dist/src/run/interpreter.js";
-import { HistoryWriter } from "../../dist/src/run/history-writer.js";
+import { HistoryWriter } from "../../dist/src/directory/history-writer.js";
 import { workloads } from "../../dist/src/workload/presets.js";
 
 const [rounds = 5, roundMs = 3_000] = process.argv.slice(2).map(Number);

@@ -133,7 +133,7 @@ const cpuSeconds = () => (process.cpuUsage().user + process.cpuUsage().system) /
 
 /** Runs in a child process. Reads a history, and then measures how long it takes to decide one level. */
 async function measureLevel(file, level) {
-  const { readHistoryFile } = await import("../../dist/src/run/history-file.js");
+  const { readHistoryFile } = await import("../../dist/src/directory/history-file.js");
   const { observe } = await dist("isolation/observed");
   const { decide } = await dist("isolation/decide");
   const { levelNamed } = await dist("isolation/levels");

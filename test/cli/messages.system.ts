@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { PROBE_PREFIX } from "../../src/run/prober.js";
-import { readMessages } from "../../src/run/run-directory.js";
+import { readMessages } from "../../src/directory/run-directory.js";
 import { type CommandResult, repeatUntil, freshDir, isInvalid, kvtest, listProcesses, kvtestHere } from "./kvtest.js";
 
 const dir = freshDir();

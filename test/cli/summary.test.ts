@@ -7,9 +7,9 @@ import { eventsOfPicture } from "../checker/history/picture.js";
 import { LEVELS } from "../../checker/isolation/levels.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { formatSummary } from "../../src/cli/summary.js";
-import { explainProperty } from "../../src/report/meanings.js";
-import { abbreviateUntested } from "../../src/report/outline.js";
-import { diagnose } from "../../src/report/violations.js";
+import { explainProperty } from "../../src/diagnosis/meanings.js";
+import { abbreviateUntested } from "../../src/diagnosis/outline.js";
+import { diagnose } from "../../src/diagnosis/violations.js";
 import { brokenRun, hostileTransactions, ringRun } from "../report/transactions.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 

@@ -3,7 +3,7 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
-import { readConfig } from "../../src/run/run-directory.js";
+import { readConfig } from "../../src/directory/run-directory.js";
 import { repeatUntil, freshDir, isInvalid, kvtestHere } from "./kvtest.js";
 
 const home = freshDir();

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseConfigFile } from "../../src/run/config-file.js";
+import { parseConfigFile } from "../../src/directory/config-file.js";
 import { WORKLOADS } from "../../src/workload/presets.js";
 import { listMethods } from "../../src/workload/workload.js";
 import { listProblems, planReference } from "./plan-test.js";

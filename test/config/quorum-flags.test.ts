@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { describeProtocol } from "../../src/reference/reference.js";
-import { parseConfigFile } from "../../src/run/config-file.js";
+import { parseConfigFile } from "../../src/directory/config-file.js";
 import { listProblems, planReference } from "./plan-test.js";
 import { addHeader, planStore } from "./store-of.js";
 import { configureStore } from "../../src/reference/settings.js";

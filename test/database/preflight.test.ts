@@ -9,7 +9,7 @@ import type { ReachableCluster } from "../../src/database/preflight/check-defini
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import { type DatabaseClient, type DatabaseDefinition, DefiniteError } from "../../src/database/definition.js";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
-import { createPlan } from "../../src/config/plans/choose-plan.js";
+import { createPlan } from "../../src/config/choose-plan.js";
 import type { GivenOptions } from "../../src/config/options.js";
 import { requirePlan } from "../../src/config/plan.js";
 import type { StartContext } from "../../src/core/database.js";

@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import { expect, test } from "vitest";
-import { ADVICE } from "../../src/report/next-step.js";
+import { ADVICE } from "../../src/diagnosis/next-step.js";
 import { kvtestHere } from "../cli/kvtest.js";
 import { isShown, listAnchors, listBlocks, listCommands, PAGES, readPage } from "./pages.js";
 

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { readNodeLogs } from "../../src/run/node-logs.js";
+import { readNodeLogs } from "../../src/directory/node-logs.js";
 import { freshDir, kvtest, repoRoot, kvtestHere } from "../cli/kvtest.js";
 
 test("kvtest check returns the same verdict as the test", async () => {

@@ -3,14 +3,14 @@
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { Time } from "../../nemesis/time.js";
-import { createPlan } from "../../src/config/plans/choose-plan.js";
+import { createPlan } from "../../src/config/choose-plan.js";
 import type { ClusterClients, RunnableTest } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import type { TestSpec } from "../../src/core/test-spec.js";
 import { describeClients } from "../../src/reference/reference.js";
 import { configureStore, type StoreConfig } from "../../src/reference/settings.js";
 import { SimulatedCluster, type SimulatedClusterOptions } from "../../src/reference/simulated-cluster.js";
-import { HistoryWriter } from "../../src/run/history-writer.js";
+import { HistoryWriter } from "../../src/directory/history-writer.js";
 import { runPlan } from "../../src/run/run-plan.js";
 
 export interface SimulationSettings extends Pick<SimulatedClusterOptions, "network"> {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import { runTest } from "../../src/config/run-test.js";
-import { RUN_FILES } from "../../src/run/archive.js";
+import { RUN_FILES } from "../../src/directory/archive.js";
 import type { JudgedHistory } from "../../src/run/result.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";

@@ -2,7 +2,7 @@ import { deflateRawSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { clientOf, type Operation } from "../../checker/history/operation.js";
 import { NO_COMPLETION, packOperations, OUTCOME_TYPES, unpackOperations } from "../../src/report/packed.js";
-import { formatOperation, toShownOperation } from "../../src/report/chart/format.js";
+import { formatOperation, toShownOperation } from "../../src/diagnosis/format.js";
 import { FAULTS, HOSTILE, makeHistory } from "./sample-runs.js";
 
 const history = makeHistory({ operations: 9000, seconds: 30, faults: FAULTS }).operations;

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual as equal } from "node:util";
 import { expect } from "vitest";
-import type { IllustratedViolation, Picture, Violation } from "../../src/report/violations.js";
+import type { IllustratedViolation, Picture, Violation } from "../../src/diagnosis/violations.js";
 
 interface Event {
   readonly index: number;

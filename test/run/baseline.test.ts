@@ -8,7 +8,7 @@ import type { Time } from "../../nemesis/time.js";
 import { sleep } from "../../nemesis/timeout.js";
 import type { Completion } from "../../src/core/client.js";
 import { findCentre } from "../../src/run/find-leader.js";
-import { createJudgeOptions } from "../../src/run/judge-options.js";
+import { createJudgeOptions } from "../../src/check/judge-options.js";
 import type { Invocation } from "../../src/workload/generator.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";

@@ -3,7 +3,7 @@
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import type { TrialTable } from "../../src/report/trial-table.js";
+import type { TrialTable } from "../../src/diagnosis/trial-table.js";
 import { freshDir } from "../cli/kvtest.js";
 import { createProject, DEFECTS, listExitCodes, runInProject, testDefect } from "./broken-stores.js";
 

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import type { OpEvent } from "../../checker/history/event.js";
 import { listClients } from "../../nemesis/fault.js";
 import { runTest } from "../../src/index.js";
-import { describeFault } from "../../src/report/fault-text.js";
+import { describeFault } from "../../src/diagnosis/fault-text.js";
 import { freshDir } from "../cli/kvtest.js";
 import { listKnownFaults, listProblems, planReference } from "../config/plan-test.js";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { readScript } from "../../nemesis/index.js";
-import { findUnsupportedFaults } from "../../src/config/plans/choose-plan.js";
+import { findUnsupportedFaults } from "../../src/config/choose-plan.js";
 import { planReference } from "../config/plan-test.js";
 
 /** The reasons why this mode does not support the faults. */

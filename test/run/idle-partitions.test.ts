@@ -1,7 +1,7 @@
 /** Partitions of a store in which only links with n1 have traffic. The schedule is drawn without this information. */
 
 import { expect, test } from "vitest";
-import { createPlan } from "../../src/config/plans/choose-plan.js";
+import { createPlan } from "../../src/config/choose-plan.js";
 import { runTest } from "../../src/config/run-test.js";
 import { planReference } from "../config/plan-test.js";
 

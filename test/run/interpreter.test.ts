@@ -5,7 +5,7 @@ import type { HistoryEvent, OpEvent } from "../../checker/history/event.js";
 import type { Client, Completion } from "../../src/core/client.js";
 import type { GeneratorContext, Generator, Invocation, GeneratorStep } from "../../src/workload/generator.js";
 import { interpret, ClientThreads } from "../../src/run/interpreter.js";
-import { HistoryWriter } from "../../src/run/history-writer.js";
+import { HistoryWriter } from "../../src/directory/history-writer.js";
 import { freshDir } from "../cli/kvtest.js";
 
 let journal: HistoryWriter | null = null;

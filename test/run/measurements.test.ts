@@ -6,7 +6,7 @@ import { afterAll, expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { PerformanceDetails } from "../../checker/run/performance-details.js";
 import { findDetails } from "../../checker/verdict.js";
-import { readCheckerDetails } from "../../src/report/checker-details.js";
+import { readCheckerDetails } from "../../src/diagnosis/checker-details.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { storeOf } from "../reference/simulate.js";

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import type { Trial } from "../../src/core/trial.js";
 import type { DatabaseClient } from "../../src/database/definition.js";
-import { listTableCells } from "../../src/report/trial-table.js";
+import { listTableCells } from "../../src/diagnosis/trial-table.js";
 import { type Library, runService, sleep } from "./virtual-service.js";
 
 const TRIALS = ["first", "second", "third"].map((name): Trial => ({ name, steps: [{ faults: [], forMs: 10_000 }] }));

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import { runTest } from "../../src/config/run-test.js";
 import type { Trial } from "../../src/core/trial.js";
-import { listTableCells } from "../../src/report/trial-table.js";
+import { listTableCells } from "../../src/diagnosis/trial-table.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { runService } from "./virtual-service.js";

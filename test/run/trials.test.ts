@@ -9,7 +9,7 @@ import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { runTest } from "../../src/config/run-test.js";
-import { createJudgeOptions } from "../../src/run/judge-options.js";
+import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";
 

@@ -5,7 +5,7 @@ import type { LinkCounters, Network } from "../../nemesis/system.js";
 import type { Time } from "../../nemesis/time.js";
 import { loadDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/loaded-test.js";
-import { createPlan } from "../../src/config/plans/choose-plan.js";
+import { createPlan } from "../../src/config/choose-plan.js";
 import type { GivenOptions } from "../../src/config/options.js";
 import { requirePlan } from "../../src/config/plan.js";
 import type { StartContext } from "../../src/core/database.js";

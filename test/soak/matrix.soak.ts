@@ -10,7 +10,7 @@ import type { RunVerdict } from "../../checker/index.js";
 import { formatOptions } from "../../src/config/options.js";
 import { toOptions } from "../../src/batch/sweep/settings.js";
 import { MATRIX_FAULTS } from "../../src/reference/modes/claims.js";
-import { readHistoryFile } from "../../src/run/history-file.js";
+import { readHistoryFile } from "../../src/directory/history-file.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { findProperties, isAnyViolated, type MatrixOutcome } from "../reference/server/matrix/outcome.js";
 import { COMMON_FLAGS, MATRIX_ROWS, toSetting } from "../reference/server/matrix/rows.js";

@@ -15,7 +15,7 @@ export const prints: Rule = (source) =>
     : [];
 
 /** Code that gets the time and random numbers as arguments. */
-const TIMELESS: readonly string[] = [...PURE, "src/workload", "src/config"];
+const TIMELESS: readonly string[] = [...PURE, "src/workload", "src/plan", "src/config"];
 const CLOCKS = /^(Date\.now|performance\.now|process\.hrtime|Math\.random|crypto\.\w+)$/;
 
 export const clocks: Rule = (source) =>

@@ -15,7 +15,10 @@ const LEVELS: readonly (readonly string[])[] = [
   ["checker", "nemesis", "src/option"],
   ["src/workload"],
   ["src/core"],
-  ["src/cluster", "src/report"],
+  ["src/cluster", "src/diagnosis", "src/plan"],
+  ["src/report"],
+  ["src/directory"],
+  ["src/check"],
   ["src/run"],
   ["src/database", "src/maelstrom", "src/reference"],
   ["src/config"],
@@ -32,7 +35,7 @@ const ONLY: { readonly [part: string]: readonly string[] } = {
   [`${SERVER}/raft`]: ["checker/base", `${SERVER}/protocol`],
   [`${SERVER}/protocol`]: ["checker/base"],
   // Bundled for browsers, so it must not import the harness.
-  "src/report/page": ["checker/base", "checker", "src/report"],
+  "src/report/page": ["checker/base", "checker", "src/diagnosis", "src/report"],
 };
 
 /** Modules with a single importer outside the tests. */

@@ -1,8 +1,8 @@
 /** Renders a campaign as a page, and as lines for the terminal. */
 
 import { formatCount } from "../../../checker/base/text.js";
-import { formatDuration, formatList, formatNumber, formatPercent } from "../../report/chart/format.js";
-import { type Content, escapeInvisible, type Html, html } from "../../report/chart/html.js";
+import { formatDuration, formatList, formatNumber, formatPercent, escapeInvisible } from "../../diagnosis/format.js";
+import { type Content, type Html, html } from "../../report/chart/html.js";
 import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";
 import type { CampaignBlock, RepeatedFailure } from "./campaign-file.js";
 import {

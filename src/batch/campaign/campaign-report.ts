@@ -1,7 +1,7 @@
 /** Combines the files of all shards of a campaign. Pure. */
 
 import { wilsonInterval } from "../../../checker/staleness/wilson.js";
-import { formatList, formatPercent } from "../../report/chart/format.js";
+import { formatList, formatPercent } from "../../diagnosis/format.js";
 import { formatCount } from "../../../checker/base/text.js";
 import type { Validity } from "../../../checker/verdict.js";
 import { findDifference, isSameFailure } from "./campaign.js";

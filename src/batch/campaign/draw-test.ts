@@ -22,8 +22,8 @@ import {
 } from "../../config/options.js";
 import { readDatabaseSettings } from "../../config/placement.js";
 import { planTest, configureCluster, planOnCluster, type PlanContext, replanTest } from "../../config/plan.js";
-import { createPlan } from "../../config/plans/choose-plan.js";
-import { PLANNED_KINDS } from "../../config/plans/situations.js";
+import { createPlan } from "../../config/choose-plan.js";
+import { PLANNED_KINDS } from "../../plan/situations.js";
 import {
   expectsSomething,
   findHazard,

@@ -10,8 +10,8 @@ import type { CompletionDetails } from "../../../checker/run/completion.js";
 import { listLeaderships } from "../../../checker/run/leaders.js";
 import { listTrials, markLoad, readRunRecord } from "../../../checker/run/run-record.js";
 import { definitionOf, FAULT_KINDS } from "../../../nemesis/fault.js";
-import { describeExample, describeRest, drawPicture } from "../../report/diagnosis-text.js";
-import { diagnose } from "../../report/violations.js";
+import { describeExample, describeRest, drawPicture } from "../../diagnosis/diagnosis-text.js";
+import { diagnose } from "../../diagnosis/violations.js";
 import type { JudgedHistory } from "../../run/result.js";
 
 export const violation = z.object({

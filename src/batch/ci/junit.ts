@@ -1,6 +1,6 @@
 /** Formats the results as JUnit XML for CI servers. */
 
-import { escapeInvisible } from "../../report/chart/html.js";
+import { escapeInvisible } from "../../diagnosis/format.js";
 import type { Attempt, TestResult } from "./run-suite.js";
 
 /** Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does. `skipped`: the names of tests. */

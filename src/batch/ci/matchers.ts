@@ -10,9 +10,9 @@ import { checkHistory, type CheckOptions, loadHistory } from "../../../checker/c
 import type { ReadHistory } from "../../../checker/history/reader.js";
 import type { ClaimName, RunVerdict } from "../../../checker/judge.js";
 import { chooseWorkload } from "../../../checker/workload/detect.js";
-import { formatFindings, listUndecided } from "../../report/diagnosis-text.js";
-import { diagnose, type IllustratedViolation } from "../../report/violations.js";
-import { createLimitChecker } from "../../run/limits.js";
+import { formatFindings, listUndecided } from "../../diagnosis/diagnosis-text.js";
+import { diagnose, type IllustratedViolation } from "../../diagnosis/violations.js";
+import { createLimitChecker } from "../../check/limits.js";
 import type { RunResult } from "../../run/result.js";
 
 /** Text in any supported format, events (`index`, `time` and `key` are optional), or a history of paired operations. */

@@ -5,7 +5,7 @@ import { errorMessage, formatCount } from "../../../checker/base/text.js";
 import type { Validity } from "../../../checker/verdict.js";
 import type { SuiteTest } from "../../config/suite.js";
 import type { RunObserver } from "../../core/observer.js";
-import { formatDuration, formatList } from "../../report/chart/format.js";
+import { formatDuration, formatList } from "../../diagnosis/format.js";
 import { type Content, html, type Html } from "../../report/chart/html.js";
 import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";
 import { PAGE_FILES } from "../../report/page-summary.js";
@@ -16,8 +16,8 @@ import {
   renderExperimentTable,
   renderSection,
 } from "../../report/runs-page.js";
-import { createDirectory, formatRunId, writeFileAtomically } from "../../run/create-run.js";
-import { updateIndex } from "../../run/update-index.js";
+import { createDirectory, formatRunId, writeFileAtomically } from "../../directory/create-run.js";
+import { updateIndex } from "../../directory/update-index.js";
 import type { TestOutcome, TestResult } from "./run-suite.js";
 
 export interface FinishedSuite {

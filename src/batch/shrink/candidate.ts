@@ -3,8 +3,8 @@
 import { type Arbitrary, constant, integer, record, subarray, tuple } from "fast-check";
 import type { PlannedTest } from "../../config/loaded-test.js";
 import { restoreTest } from "../../config/plan.js";
-import { createPlan } from "../../config/plans/choose-plan.js";
-import { limitTime } from "../../config/plans/written-plan.js";
+import { createPlan } from "../../config/choose-plan.js";
+import { limitTime } from "../../plan/written-plan.js";
 import type { TestSpec } from "../../core/test-spec.js";
 import { changeFaults, listFaults, sumDurations } from "../../core/trial.js";
 import { restrictToNodes } from "./fewer-nodes.js";

@@ -7,7 +7,7 @@
 import { restrictFault } from "../../../nemesis/schedule/restrict-fault.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import { restoreTest } from "../../config/plan.js";
-import { renameIfCalm } from "../../config/plans/written-plan.js";
+import { renameIfCalm } from "../../plan/written-plan.js";
 import { changeFaults, listRoles } from "../../core/trial.js";
 
 /** `kept`: indices into the nodes of the test. Returns null if the database cannot run with so few nodes. */

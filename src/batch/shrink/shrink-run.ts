@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { RunVerdict } from "../../../checker/judge.js";
 import type { PlannedTest } from "../../config/loaded-test.js";
-import { createPlan, listFaultNames } from "../../config/plans/choose-plan.js";
+import { createPlan, listFaultNames } from "../../config/choose-plan.js";
 import { restoreTest } from "../../config/plan.js";
 import type { RunTestOptions } from "../../config/run-test-options.js";
 import { runTest } from "../../config/run-test.js";

@@ -7,9 +7,9 @@ import { measurePerformance } from "../../../checker/run/performance.js";
 import { listTrials, type RecordedTrial } from "../../../checker/run/run-record.js";
 import type { TestSpec } from "../../core/test-spec.js";
 import { NO_FAULT } from "../../core/trial.js";
-import { truncate } from "../../report/chart/format.js";
-import { readCheckerDetails } from "../../report/checker-details.js";
-import { ADVICE, findNextStep } from "../../report/next-step.js";
+import { truncate } from "../../diagnosis/format.js";
+import { readCheckerDetails } from "../../diagnosis/checker-details.js";
+import { ADVICE, findNextStep } from "../../diagnosis/next-step.js";
 import type { JudgedHistory } from "../../run/result.js";
 
 const status = z.enum(["valid", "unknown", "invalid"]);

@@ -1,7 +1,7 @@
 /** Gives all settings of a sweep the same trials. Pure. */
 
 import { PLAN_OPTIONS } from "../../config/options.js";
-import { createPlan } from "../../config/plans/choose-plan.js";
+import { createPlan } from "../../config/choose-plan.js";
 import { type Databases, isAboutFaults, planSetting, type Setting } from "./settings.js";
 import type { SweepPlan } from "./sweep-plan.js";
 

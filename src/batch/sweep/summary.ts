@@ -9,7 +9,7 @@ import type { LatencyValue, OperationKind } from "../../../checker/run/performan
 import type { TrialServices } from "../../../checker/run/performance-text.js";
 import { type Validity, worstValidity } from "../../../checker/verdict.js";
 import type { Guarantees } from "../../core/guarantees.js";
-import { explainProperty } from "../../report/meanings.js";
+import { explainProperty } from "../../diagnosis/meanings.js";
 import type { MeasuredRun } from "./figures.js";
 import { judgeProperties, type Property } from "./properties.js";
 import { formatSettingShort, type Setting, isAboutFaults } from "./settings.js";

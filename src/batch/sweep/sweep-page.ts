@@ -2,7 +2,7 @@
 
 import { formatCount, formatNumber, formatPercent } from "../../../checker/base/text.js";
 import { describeTrialService, FEW_SAMPLES_NOTE } from "../../../checker/run/performance-text.js";
-import { capitalize, formatList } from "../../report/chart/format.js";
+import { capitalize, formatList } from "../../diagnosis/format.js";
 import { type Content, html, type Html } from "../../report/chart/html.js";
 import { renderChart } from "../../report/chart/svg-chart.js";
 import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";

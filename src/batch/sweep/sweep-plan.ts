@@ -9,7 +9,7 @@ import * as z from "zod";
 import { errorMessage } from "../../../checker/base/text.js";
 import { readInput } from "../../core/inputs.js";
 import { REFERENCE } from "../../reference/reference.js";
-import { createDirectory, formatRunId, writeJson } from "../../run/create-run.js";
+import { createDirectory, formatRunId, writeJson } from "../../directory/create-run.js";
 import { readResults } from "../results-file.js";
 import { type Setting, formatArguments } from "./settings.js";
 

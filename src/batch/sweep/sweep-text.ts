@@ -2,7 +2,7 @@
 
 import { formatDuration, formatRate, formatTable } from "../../../checker/base/text.js";
 import { describeTrialService, FEW_SAMPLES_NOTE, formatLatency } from "../../../checker/run/performance-text.js";
-import { wrap } from "../../report/diagnosis-text.js";
+import { wrap } from "../../diagnosis/diagnosis-text.js";
 import { LOST, type Property, STALE } from "./properties.js";
 import { isClosedLoop } from "./sweep-plan.js";
 import type { MeanLatency, SettingSummary, SweepSummary } from "./summary.js";

@@ -5,6 +5,8 @@
  * the result of `html`. `trusted` is the only exception, for kvtest's own styles and scripts.
  */
 
+import { escapeInvisible } from "../../diagnosis/format.js";
+
 export class Html {
   readonly markup: string;
   constructor(markup: string) {
@@ -45,16 +47,6 @@ const ENTITIES: { readonly [character: string]: string } = {
 /** Safe between tags and inside quoted attributes. */
 export const escapeText = (text: string): string =>
   escapeInvisible(text).replace(/[&<>"']/g, (character) => ENTITIES[character] ?? "");
-
-// Control characters, zero-width characters, line separators, direction overrides and lone surrogates. They could make
-// a report look different from what was stored, so they are escaped.
-const UNSEEN =
-  // oxlint-disable-next-line no-control-regex
-  /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff]|\p{Cs}/gu;
-
-/** Escapes invisible characters as \uXXXX. */
-export const escapeInvisible = (text: string): string =>
-  text.replace(UNSEEN, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /** JSON for a script element: it contains no `<`, and therefore neither `</script` nor `<!--`. */
 export const jsonInScript = (value: unknown): Html =>

@@ -1,6 +1,6 @@
 /** The operations of a run for the timeline and the panel: columns in seconds, with the findings of the verdict. */
 
-import { escapeInvisible } from "../chart/html.js";
+import { escapeInvisible } from "../../diagnosis/format.js";
 import { NO_COMPLETION, type OperationColumns } from "../packed.js";
 import type { Payload } from "../payload.js";
 import type { LatencyColumns } from "../../../checker/run/latency.js";

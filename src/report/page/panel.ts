@@ -2,7 +2,7 @@
 
 import { OPERATION_KINDS } from "../../../checker/run/performance-details.js";
 import { type Content, EMPTY_HTML, html, type Html } from "../chart/html.js";
-import { capitalize, formatDuration, formatTime, truncate } from "../chart/format.js";
+import { capitalize, formatDuration, formatTime, truncate } from "../../diagnosis/format.js";
 import type { Payload } from "../payload.js";
 import { listImpact } from "../performance-section.js";
 import { countText, renderAllChecks, renderSetup, renderWhy } from "../sections.js";

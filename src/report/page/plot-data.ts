@@ -4,7 +4,7 @@ import { countWhile } from "../../../checker/base/lists.js";
 import { measureWindows, UNMEASURED } from "../../../checker/run/latency.js";
 import type { OperationKind } from "../../../checker/run/performance-details.js";
 import { formatLatency } from "../../../checker/run/performance-text.js";
-import { formatRate } from "../chart/format.js";
+import { formatRate } from "../../diagnosis/format.js";
 import type { Payload } from "../payload.js";
 import { joinWindows } from "../plot-layout.js";
 import { OUTCOMES, PERCENTILES, PLOT_HEIGHTS } from "../plot-legend.js";

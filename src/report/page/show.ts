@@ -1,7 +1,7 @@
 /** Makes the report page interactive. */
 
-import { escapeInvisible, html, type Html } from "../chart/html.js";
-import { formatDuration, formatTime } from "../chart/format.js";
+import { html, type Html } from "../chart/html.js";
+import { formatDuration, formatTime, escapeInvisible } from "../../diagnosis/format.js";
 import { describeExample, renderExample, renderVerdict } from "../sections.js";
 import type { PageData } from "./data.js";
 import { readOperations } from "./operations.js";

@@ -6,8 +6,7 @@
  */
 
 import { OPERATION_KINDS } from "../../../checker/run/performance-details.js";
-import { escapeInvisible } from "../chart/html.js";
-import { formatDuration, formatNumber, formatPercent, formatTime } from "../chart/format.js";
+import { formatDuration, formatNumber, formatPercent, formatTime, escapeInvisible } from "../../diagnosis/format.js";
 import type { FaultOnPage, Payload } from "../payload.js";
 import { NODE_STATES, OUTCOMES } from "../plot-legend.js";
 import { createFilter, FAILED, OK, type Operations } from "./operations.js";

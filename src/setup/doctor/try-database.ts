@@ -14,7 +14,7 @@ import { SILENT_OBSERVER } from "../../core/observer.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { DefinedDatabase } from "../../database/create-database.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
-import { hideSecretsInLogs } from "../../run/node-logs.js";
+import { hideSecretsInLogs } from "../../directory/node-logs.js";
 
 export interface TriedCluster {
   readonly cluster: ReachableCluster;

@@ -8,7 +8,7 @@ import type { KnownDatabase } from "../../database/known/built-in.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
 import type { Mistake } from "../../database/preflight/corrections.js";
 import { findTemplates, PROTOCOL_NAMES } from "../../database/templates/protocols.js";
-import { escapeInvisible } from "../../report/chart/html.js";
+import { escapeInvisible } from "../../diagnosis/format.js";
 import { listSettings } from "../doctor/describe-database.js";
 
 /** The suite for `--db`. Each test requires what the database promises. */

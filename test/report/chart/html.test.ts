@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import * as fc from "fast-check";
-import { escapeText, html, jsonInScript, trusted, escapeInvisible } from "../../../src/report/chart/html.js";
+import { escapeInvisible } from "../../../src/diagnosis/format.js";
+import { escapeText, html, jsonInScript, trusted } from "../../../src/report/chart/html.js";
 import { HOSTILE } from "../sample-runs.js";
 
 test("text is escaped in elements and attributes", () => {

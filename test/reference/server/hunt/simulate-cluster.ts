@@ -11,7 +11,7 @@ import type { SimulatedCluster } from "../../../../src/reference/simulated-clust
 import type { Members } from "../../../../src/reference/server/protocol/protocol.js";
 import type { Simulation, SimulationOptions } from "../../../../src/reference/server/protocol/simulate.js";
 import type { ProtocolConfig } from "../../../../src/reference/server/protocol/wire.js";
-import type { HistoryWriter } from "../../../../src/run/history-writer.js";
+import type { HistoryWriter } from "../../../../src/directory/history-writer.js";
 import { workloads } from "../../../../src/workload/presets.js";
 import type { OperationMix } from "../../../../src/workload/register.js";
 import type { Workload } from "../../../../src/workload/workload.js";

@@ -1,0 +1,144 @@
+/** Validates the flags of `kvtest check` before anything is read or checked, and reports all problems. */
+
+import { existsSync } from "node:fs";
+import { invalidValue, errorMessage } from "../../checker/base/text.js";
+import type { LinearizableOptions } from "../../checker/check-linearizable.js";
+import type { Json } from "../../checker/history/event.js";
+import { type Initial, parseInitial } from "../../checker/history/initial.js";
+import { parseMapping, type RecordFunction } from "../../checker/history/mapping.js";
+import type { ReadOptions } from "../../checker/history/reader.js";
+import { readExpected } from "../core/expectation.js";
+import type { RunConfig } from "../core/test-spec.js";
+import { UsageError } from "../core/usage-error.js";
+import { importUserModule } from "../core/user-module.js";
+import { readInput } from "../core/inputs.js";
+import { isRunDirectory } from "../directory/history-file.js";
+import { readModel } from "./load-model.js";
+import { type CheckSubject, type SubjectFlags, parseCheckSubject } from "./check-subject.js";
+
+export interface CheckFlags extends SubjectFlags {
+  readonly json?: boolean;
+  readonly html?: string;
+  readonly verbose?: boolean;
+  readonly allowVacuous?: boolean;
+  readonly keys?: string;
+  readonly map?: readonly string[];
+  readonly availability?: string;
+}
+
+interface CheckedRun {
+  readonly config: RunConfig;
+}
+
+/** Options that were not given are null, or absent if they are passed on to other functions. */
+export interface CheckCommandOptions {
+  /** null: determined from the content of the file. */
+  readonly subject: CheckSubject | null;
+  readonly keys: readonly string[] | null;
+  /** Initial values of registers; null: default. */
+  readonly initial: Initial | null;
+  readonly mapping: MappingOptions;
+  readonly availability: number | undefined;
+  readonly search: Pick<LinearizableOptions, "stepsMax" | "model" | "onViolation">;
+  /** The run, if `path` is a run directory; otherwise null. */
+  readonly run: CheckedRun | null;
+}
+
+export type Warn = (line: string) => void;
+
+/** @throws UsageError with all problems */
+export async function readCheckOptions(path: string, flags: CheckFlags, warn: Warn): Promise<CheckCommandOptions> {
+  const problems: string[] = [];
+  if (path !== "-" && !existsSync(path)) problems.push(`${path}: no such file or directory`);
+  const run = isRunDirectory(path) ? await runFrom(path, problems, warn) : null;
+  const stepsMax = stepsOf(flags.stepsMax, problems);
+  const model = await readModel(flags, problems);
+  const isKnown = run !== null || flags.workload !== undefined || flags.model !== undefined;
+  const subject = isKnown ? parseCheckSubject(flags, run?.config ?? null, null, problems) : null;
+  if (!isKnown && flags.expect !== undefined) readExpected(flags.expect, false, problems);
+  const mapping = await readMapping(flags.map, problems);
+  const availability =
+    flags.availability === undefined ? undefined : Number(flags.availability.replace("total", "1").trim() || "none");
+  if (availability !== undefined && !(availability >= 0 && availability <= 1))
+    problems.push(invalidValue("--availability", flags.availability ?? "", "expected total, or a number from 0 to 1"));
+  const initial = initialOf(flags.initial, problems);
+  if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
+  const onViolation = () =>
+    warn("no order explains the operations as they were read; looking for a small counterexample");
+  const search = {
+    // A run or an expectation may allow this.
+    ...(run === null && flags.expect === undefined ? { onViolation } : {}),
+    ...(stepsMax === null ? {} : { stepsMax }),
+    ...(model === null ? {} : { model }),
+  };
+  return { subject, mapping, availability, initial, keys: flags.keys?.split(",") ?? null, search, run };
+}
+
+/** A JSON value, "observed", or a file with an object of values by key. Anything else is a string. */
+function initialOf(text: string | undefined, problems: string[]): Initial | null {
+  if (text === undefined) return null;
+  if (text === "observed" || !existsSync(text)) return parseInitial(text);
+  try {
+    const value = JSON.parse(readInput(text)) as Json;
+    if (value !== null && typeof value === "object" && !Array.isArray(value)) {
+      return { kind: "by key", values: value as { readonly [key: string]: Json } };
+    }
+  } catch {
+    // Reported below.
+  }
+  problems.push(`--initial ${text}: expected a file with a JSON object (key -> value)`);
+  return null;
+}
+
+type MappingOptions = Pick<ReadOptions, "map" | "mapRecord">;
+
+export const MAP_OPTION = [
+  "--map <rules>",
+  "correct how a log is read: key=path,f:0=get,error:EOF=info,ignore=host; or a module that exports a function of a record",
+  (text: string, before: readonly string[] = []): readonly string[] => [...before, text],
+] as const;
+
+/** Each text has rules, or names a module. */
+export async function readMapping(texts: readonly string[] | undefined, problems: string[]): Promise<MappingOptions> {
+  const [file, ...others] = texts?.filter((text) => /^[^=]*\.[cm]?[jt]s$/.test(text)) ?? [];
+  const map = texts?.filter((text) => text !== file && !others.includes(text)).join(",");
+  parseMapping(map ?? "", problems);
+  if (others.length > 0) problems.push(`--map ${others.join(", ")}: expected one module at most`);
+  if (file === undefined) return { map };
+  try {
+    const exported = await importUserModule(file);
+    // What it returns is checked for every record.
+    if (typeof exported === "function") return { map, mapRecord: exported as RecordFunction };
+    problems.push(`--map ${file}: expected a function as the default export`);
+  } catch (error) {
+    problems.push(`--map ${file}: ${errorMessage(error).split("\n")[0]}`);
+  }
+  return { map };
+}
+
+function stepsOf(text: string | undefined, problems: string[]): number | null {
+  if (text === undefined) return null;
+  const steps = text.trim() === "" ? Number.NaN : Number(text);
+  if (!Number.isSafeInteger(steps) || steps < 1) {
+    problems.push(`--steps-max ${quoted([text])}: expected a positive integer`);
+  }
+  return steps;
+}
+
+async function runFrom(dir: string, problems: string[], warn: Warn): Promise<CheckedRun | null> {
+  // Loaded on demand, because validating a configuration takes longer to load than checking most histories.
+  const { findHistory, readConfig, readTrials } = await import("../directory/run-directory.js");
+  const config = readConfig(dir);
+  const schedule = config.ok ? readTrials(dir, config.value) : config;
+  const wrong = [schedule, findHistory(dir)].flatMap((read) => (read.ok ? [] : read.problems));
+  problems.push(...wrong.map((problem) => `${dir} is not a run's folder: ${problem}`));
+  if (!config.ok || !schedule.ok || wrong.length > 0) return null;
+  const { describeChangedHistory } = await import("../directory/fingerprint.js");
+  const changed = describeChangedHistory(dir);
+  if (changed !== null) warn(changed);
+  return { config: config.value };
+}
+
+/** Quoted, so that empty values are visible. */
+const quoted = (parts: readonly string[]): string =>
+  parts.map((part) => (/^[\w.-]+$/.test(part) ? part : JSON.stringify(part))).join(", ");

@@ -1,0 +1,33 @@
+/** Checks the history while the run goes on, to announce the first violation and for `--fail-fast`. */
+
+import { readFileSync } from "node:fs";
+import { readHistory } from "../../checker/history/reader.js";
+import { findEarlyViolation, type JudgeOptions } from "../../checker/judge.js";
+import type { Verdict } from "../../checker/verdict.js";
+import type { HistoryWriter } from "../directory/history-writer.js";
+
+export interface EarlyCheckOptions {
+  readonly file: string;
+  readonly history: HistoryWriter;
+  readonly judging: JudgeOptions;
+  /** Called at most once. */
+  readonly onViolation: (verdict: Verdict<unknown>) => void;
+}
+
+/**
+ * Returns a function that checks the history so far, if it is `growth` times as long as at the check before. Each check begins anew,
+ * so that factor bounds their cost. `isSettled`: see `findEarlyViolation`.
+ */
+export function createEarlyCheck({ file, history, judging, onViolation }: EarlyCheckOptions) {
+  let checkedEvents = 0;
+  let isFound = false;
+  return (growth: number, isSettled: boolean): void => {
+    if (isFound || history.events <= growth * checkedEvents) return;
+    checkedEvents = history.events;
+    history.flush();
+    const read = readHistory(readFileSync(file));
+    const violation = read.ok ? findEarlyViolation(read.history, judging, isSettled) : null;
+    isFound = violation !== null;
+    if (violation !== null) onViolation(violation);
+  };
+}

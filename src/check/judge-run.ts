@@ -1,0 +1,124 @@
+/** Checks the recorded history of a run, and writes its verdict, report and messages to the run directory. */
+
+import { join } from "node:path";
+import { errorMessage } from "../../checker/base/text.js";
+import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
+import type { RecordedMessage } from "../core/message.js";
+import type { RunObserver } from "../core/observer.js";
+import { hideValues } from "../core/secrets.js";
+import type { RunConfig } from "../core/test-spec.js";
+import { describeSubject } from "../diagnosis/describe.js";
+import { addFindings } from "../diagnosis/diagnosis-text.js";
+import { chooseMessageFormat } from "../diagnosis/message-format.js";
+import { selectMessages } from "../diagnosis/messages.js";
+import type { NodeLog } from "../report/report-input.js";
+import { renderReport } from "../report/report.js";
+import { type Diagnosis, diagnose, proofOf } from "../diagnosis/violations.js";
+import { writeFileAtomically, writeJson, writeMessages } from "../directory/create-run.js";
+import { RUN_FILES } from "../directory/files.js";
+import { hashFile } from "../directory/fingerprint.js";
+import { readHistoryFile } from "../directory/history-file.js";
+import { type CheckOptions, createJudgeOptions } from "./judge-options.js";
+import { readNodeLogs } from "../directory/node-logs.js";
+import type { StoredVerdict } from "../directory/run-directory.js";
+import { type RecordedActivity, traceViolation } from "../directory/trace.js";
+
+export interface RecordedRun {
+  readonly dir: string;
+  readonly config: RunConfig;
+  readonly messages: readonly RecordedMessage[];
+  /** Of an external database. */
+  readonly readActivity?: () => RecordedActivity;
+}
+
+/** Which messages to keep: those around a violation, all, or none. */
+export type MessageRetention = "around" | "all" | "none";
+
+export interface JudgeRunOptions extends CheckOptions {
+  /** Default: around. */
+  readonly messages?: MessageRetention;
+  readonly observer: Pick<RunObserver, "warning">;
+}
+
+export interface JudgedRun extends Diagnosis {
+  /** If it is invalid, `because` describes the defects. */
+  readonly verdict: RunVerdict;
+  /** What the report shows of the logs. For a real database only the lines that report a panic or corruption. */
+  readonly logs: readonly NodeLog[];
+}
+
+export async function judgeRun(
+  { dir, config, messages, readActivity }: RecordedRun,
+  options: JudgeRunOptions,
+): Promise<JudgedRun> {
+  const file = join(dir, RUN_FILES.history);
+  const read = await readHistoryFile(file, { allowTruncatedTail: false });
+  if (!read.ok) {
+    const text = read.problems
+      .map(({ line, message }) => (line === 0 ? message : `line ${line}: ${message}`))
+      .join("; ");
+    throw read.problems[0]?.line === 0
+      ? new UnreadableFileError(`${file} ${text}`)
+      : new Error(`${file} is invalid: ${text}`);
+  }
+  const judged = judgeHistory(read.history, createJudgeOptions(config, options));
+  const input = { config, history: read.history, verdict: judged, title: config.id };
+  const keptMessages = (
+    options.messages === "all" || messages.length === 0
+      ? messages
+      : selectMessages(diagnose({ ...input, messages }).violations.map(proofOf), messages, chooseMessageFormat(config))
+  ).map((message) => ({ ...message, text: hideValues(message.text) }));
+  // From the kept messages only, so that `kvtest report` creates the same page later.
+  const diagnosis = diagnose({ ...input, messages: keptMessages });
+  const { violations, table } = diagnosis;
+  const verdict = addFindings(judged, violations);
+  const logs = readNodeLogs(dir, config);
+  const activity = violations.length === 0 ? undefined : readActivity?.();
+  const source = { operations: read.history.operations, keyPrefix: config.database.keyPrefix ?? "" };
+  const traces = (
+    activity === undefined ? [] : violations.map(({ violation }) => traceViolation(violation, activity, source))
+  ).filter(({ lines }) => lines.length > 0);
+  const steps: readonly (readonly [file: string, write: () => void | Promise<void>])[] = [
+    [RUN_FILES.messages, () => (keptMessages.length > 0 ? writeMessages(dir, keptMessages) : undefined)],
+    [RUN_FILES.traces, () => (traces.length > 0 ? writeJson(join(dir, RUN_FILES.traces), traces) : undefined)],
+    [
+      RUN_FILES.report,
+      async () =>
+        writeFileAtomically(
+          join(dir, RUN_FILES.report),
+          await renderReport({ ...input, diagnosis, messages: keptMessages, logs, traces }),
+        ),
+    ],
+    // Last: a run directory with a verdict is complete.
+    [
+      RUN_FILES.verdict,
+      () => {
+        const described = violations.map(({ violation }) => violation);
+        const stored: StoredVerdict = {
+          ...verdict,
+          subject: describeSubject(config, verdict),
+          violations: described,
+          table,
+          history: { events: read.history.events, sha256: hashFile(file) },
+        };
+        writeJson(join(dir, RUN_FILES.verdict), stored);
+      },
+    ],
+  ];
+  // The verdict is known, so a full disk or a defect in the report must not hide it.
+  for (const [name, write] of steps) {
+    try {
+      await write();
+    } catch (error) {
+      // A pass that leaves no evidence is none.
+      if (name === RUN_FILES.verdict && verdict.status === "valid") throw error;
+      options.observer.warning(`${join(dir, name)} was not written: ${errorMessage(error)}`);
+    }
+  }
+  return { verdict, violations, table, logs };
+}
+
+/** The file exists but the system cannot read it, which is not a defect of kvtest. Has the field of Node's system errors. */
+class UnreadableFileError extends Error {
+  readonly syscall = "read";
+}

@@ -1,0 +1,194 @@
+/** Measures the metric of a limit in a run, and compares it with the bound. */
+
+import type { History } from "../../checker/history/operation.js";
+import type { Checker, RunVerdict } from "../../checker/judge.js";
+import type { ConvergenceDetails } from "../../checker/run/convergence-details.js";
+import { OPERATION_KINDS, type OperationKind } from "../../checker/run/performance-details.js";
+import { measurePerformance, selectOperations } from "../../checker/run/performance.js";
+import type { StalenessDetails } from "../../checker/staleness/details.js";
+import { findDetails, toValidity } from "../../checker/verdict.js";
+import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
+import { formatNumber, formatDuration, formatPercent, formatRate } from "../diagnosis/format.js";
+
+interface LimitResult {
+  /** null: the metric could not be measured. */
+  readonly holds: boolean | null;
+  /** In the unit of the bound; null: not measured. */
+  readonly value: number | null;
+  /** The measured value ("p99: 61 ms"), or why it could not be measured. */
+  readonly explanation: string;
+}
+
+type Judged = Pick<RunVerdict, "verdicts" | "lostWrites">;
+
+/** A checker that is named after the limit, such as "p99 < 50ms". @throws if the text is no limit */
+export function createLimitChecker(text: string): Checker {
+  const limit = parseExpectation(text);
+  if (limit.kind !== "limit")
+    throw new Error(limit.kind === "problem" ? limit.problem : `"${text}" is a claim, not a limit`);
+  return {
+    name: limit.text,
+    check(history, found) {
+      const { holds, value, explanation } = measureLimit(limit, history, found);
+      const status = toValidity({ isViolated: holds === false, isUndecided: holds === null });
+      return {
+        status,
+        role: "limit",
+        because: holds === false ? `${explanation}, expected ${limit.text}` : explanation,
+        details: { value },
+      };
+    },
+  };
+}
+
+function measureLimit(limit: Limit, history: History, verdict: Judged): LimitResult {
+  const { metric } = limit;
+  if (metric === "converges within") return measureConvergence(limit, verdict);
+  if (metric === "lost writes") return compare(limit, countLostWrites(limit, verdict));
+  if (metric !== "stale reads" && metric !== "inversions" && metric !== "staleness")
+    return measureEachKind({ ...limit, metric }, history);
+  const fresh = findDetails(verdict.verdicts, "fresh") as StalenessDetails | null;
+  if (fresh === null || fresh.reads === 0) return undecided("no read could be judged");
+  const count = metric === "inversions" ? fresh.inversions : fresh.stale;
+  return compare(limit, metric === "staleness" ? (fresh.staleForMs?.max ?? 0) : count / fresh.reads);
+}
+
+const undecided = (explanation: string): LimitResult => ({ holds: null, value: null, explanation });
+
+/** `found`: the value in the unit of the bound, or why it could not be measured. */
+const compare = (limit: Limit, found: number | string): LimitResult =>
+  typeof found === "string"
+    ? undecided(found)
+    : { holds: isWithin(limit, found), value: found, explanation: describeValue(limit, found) };
+
+/** For a value that is known to be higher than `least`. */
+function compareLowerBound(limit: Limit, least: number, why: string): LimitResult {
+  const isUpperLimit = limit.comparison !== ">" && limit.comparison !== ">=";
+  const holds = least < limit.bound ? null : !isUpperLimit;
+  return { holds, value: least, explanation: `${describeValue(limit, least, "> ")} (${why})` };
+}
+
+/** Replicas are read in rounds, so they agreed at some time between the last round that differed and the next one. */
+function measureConvergence(limit: Limit, verdict: Judged): LimitResult {
+  const { timeToAgreeMs: value = null, differedForMs = 0 } =
+    (findDetails(verdict.verdicts, "converges") as ConvergenceDetails | null) ?? {};
+  if (value !== null && (isWithin(limit, value) || !isWithin(limit, differedForMs)))
+    return { holds: isWithin(limit, value), value, explanation: describeValue(limit, value) };
+  const differed = `the replicas still differed after ${formatDuration(differedForMs)}`;
+  if (!isWithin(limit, differedForMs)) return { holds: false, value: null, explanation: differed };
+  const explanation =
+    value === null
+      ? "the replicas were not seen to agree"
+      : `the replicas were first seen to agree after ${formatDuration(value)}`;
+  return { holds: null, value: null, explanation };
+}
+
+const isWithin = ({ comparison, bound }: Limit, value: number): boolean =>
+  ({
+    "<": value < bound,
+    "<=": value <= bound,
+    ">": value > bound,
+    ">=": value >= bound,
+    "=": value === bound,
+  })[comparison];
+
+function countLostWrites(limit: Limit, { lostWrites }: Judged): number | string {
+  if (lostWrites === null) return "lost writes were not measured";
+  const least = lostWrites.count;
+  const most = least + lostWrites.possibly;
+  return isWithin(limit, least) === isWithin(limit, most)
+    ? least
+    : `${least} to ${most} lost writes (${most - least} disappeared in later reads, but were overwritten at the end)`;
+}
+
+type OperationLimit = Limit & {
+  readonly metric: Exclude<
+    Limit["metric"],
+    "stale reads" | "inversions" | "staleness" | "converges within" | "lost writes"
+  >;
+};
+
+/** The limit must hold for reads and for writes, as far as the history has them. The value is that of the worse kind. */
+function measureEachKind(limit: OperationLimit, history: History): LimitResult {
+  const named = OPERATION_KINDS.find((kind) => kind === limit.f);
+  const f = named === undefined ? (limit.f ?? undefined) : undefined;
+  const results = (named === undefined ? OPERATION_KINDS : [named]).flatMap(
+    (kind) => measureKind({ ...limit, f: f ?? `${kind}s` }, history, { kind, f }) ?? [],
+  );
+  if (results.length === 0) return undecided(`there was no ${limit.f ?? "operation"}`);
+  const holds = results.some((one) => one.holds === false) ? false : results.every((one) => one.holds) || null;
+  const deciding = results.filter((one) => one.holds === holds);
+  const values = deciding.flatMap(({ value }) => value ?? []);
+  const value = values.length === 0 ? null : (limit.comparison.startsWith(">") ? Math.min : Math.max)(...values);
+  return { holds, value, explanation: [...new Set(deciding.map(({ explanation }) => explanation))].join("; ") };
+}
+
+/** Null if the history has no such operations. */
+function measureKind(
+  limit: OperationLimit,
+  history: History,
+  { kind, f }: { readonly kind: OperationKind; readonly f: string | undefined },
+): LimitResult | null {
+  const { metric, during } = limit;
+  const selection = selectOperations(history, kind, f);
+  if (selection === null) return null;
+  const { span, faults } = measurePerformance(history);
+  if (span === null) return undecided("the history has no times");
+  const faultName = during === "faults" ? "fault" : (during ?? "fault");
+  const noPeriod = `there was no ${during === "calm" ? "time outside faults" : faultName}`;
+  const notMeasured = `${describeMetric(limit)} was not measured`;
+  if (metric === "recovery") {
+    const impacts = faults
+      .filter((fault) => [null, "faults", fault.f].includes(during))
+      .flatMap((fault) => ({ fault, impact: selection.measureFault(fault) }));
+    if (impacts.length === 0) return undecided(noPeriod);
+    // Of overlapping faults, the one that ends last has the time to recover.
+    const known = impacts.flatMap(({ fault, impact }) =>
+      impact === null || (impact.isCut === true && impact.recoveryMs === 0) ? [] : { ...impact, endMs: fault.toMs },
+    );
+    if (known.length === 0) return undecided(notMeasured);
+    const longest = Math.max(...known.map(({ recoveryMs, endMs }) => recoveryMs ?? Math.max(0, span.toMs - endMs)));
+    if (known.some(({ recoveryMs }) => recoveryMs === null))
+      return compareLowerBound(limit, longest, "not all clients were served again");
+    return known.some(({ isCut }) => isCut === true)
+      ? compareLowerBound(limit, longest, "not all clients were served before the next fault")
+      : compare(limit, longest);
+  }
+  const figures = selection.measure(during);
+  if (figures === null) return undecided(noPeriod);
+  const { ok, fail, info, unsent, latency } = figures;
+  if (metric === "availability") return compare(limit, figures.availability ?? notMeasured);
+  if (metric === "unsent") {
+    if (unsent === null) return undecided(`${notMeasured}: the history does not record when operations were due`);
+    if (f !== undefined) return undecided("unsent operations are counted only as reads and writes");
+    return compare(limit, ok + fail + info + unsent === 0 ? notMeasured : unsent / (ok + fail + info + unsent));
+  }
+  if (metric === "outage") return compare(limit, figures.longestGapMs ?? notMeasured);
+  if (metric === "throughput") return compare(limit, figures.throughput ?? notMeasured);
+  if (latency === null) return undecided(`${notMeasured}: none succeeded or timed out`);
+  const { ms, isLowerBound, hasFewSamples } = latency[metric];
+  const result = isLowerBound ? compareLowerBound(limit, ms, "the slowest operations timed out") : compare(limit, ms);
+  // A few slow operations refute a percentile, but a few fast ones do not confirm it.
+  return hasFewSamples && result.holds === true && metric.startsWith("p")
+    ? {
+        ...result,
+        holds: null,
+        explanation: `${result.explanation}, but ${latency.samples} samples are too few to be sure`,
+      }
+    : result;
+}
+
+function describeMetric({ metric, f, during }: Limit): string {
+  const of = f === null ? "" : ` of ${f}`;
+  let when: string;
+  if (during === null) when = "";
+  else if (during === "calm") when = " outside faults";
+  else when = ` during ${during}`;
+
+  return metric === "converges within" ? "time until the replicas agreed" : `${metric}${of}${when}`;
+}
+
+function describeValue(limit: Limit, value: number, prefix = ""): string {
+  const format = { ms: formatDuration, share: formatPercent, "per second": formatRate, count: formatNumber };
+  return `${describeMetric(limit)}: ${prefix}${format[METRICS[limit.metric]](value).replaceAll("\u00a0", " ")}`;
+}

@@ -1,0 +1,166 @@
+/** Reads the options of a test that concern faults, chooses its plan, and checks that the database supports the plan. */
+
+import { invalidValue } from "../../checker/base/text.js";
+import { definitionOf, listClients, nameFault, type TimedFault } from "../../nemesis/fault.js";
+import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
+import { DRAWN_KINDS, drawFaults } from "../../nemesis/schedule/draw-faults.js";
+import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
+import { NODES_MIN, type PartitionShape } from "../../nemesis/schedule/grudge.js";
+import { numberOfClient } from "../../nemesis/system.js";
+import type { NemesisConfig, ScheduledTest, TestSpec } from "../core/test-spec.js";
+import { listFaults, type Plan, type Trial } from "../core/trial.js";
+import { formatValue, parseValue, readOptions, readSettings, someOf } from "../option.js";
+import { FAULT_SETTINGS } from "./faults.js";
+import { formatOptions, type GivenOptions, NEMESIS_OPTIONS, PLAN_OPTIONS, splitSettings } from "./options.js";
+import { describeDraws, drawIntervals, listUsualShapes, type PlanInput, findKinds } from "../plan/drawn-faults.js";
+import { createRandomPlan, type RandomInput } from "../plan/random-plan.js";
+import { createStandardPlan } from "../plan/standard-plan.js";
+import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
+
+/** `own`: the names of the faults that the test brings. `leaseMs`: as its workload says. */
+export function readNemesis(
+  options: GivenOptions,
+  {
+    nodes,
+    datacenters,
+    own,
+    leaseMs,
+  }: Pick<TestSpec, "nodes" | "datacenters"> & Pick<NemesisConfig, "own" | "leaseMs">,
+  problems: string[],
+): NemesisConfig {
+  const { nemesis, faults: script, nemesisInterval, random, trials } = readOptions(NEMESIS_OPTIONS, options, problems);
+  const written = nemesis.join();
+  const known = someOf([...DRAWN_KINDS, ...(own ?? [])], 'or "all" or "none"');
+  const faults = written === "none" ? [] : (parseValue("--nemesis", written, known, problems) ?? []);
+  if (script !== undefined && options["nemesis"] !== undefined)
+    problems.push(
+      `--faults ${script} cannot be combined with --nemesis ${written} (a schedule names all its faults, so leave these out of nemesis)`,
+    );
+  const given = splitSettings(options).faults;
+  const settings = readSettings(FAULT_SETTINGS, given, problems, { owner: "the nemesis" });
+  for (const [name, value] of Object.entries(given))
+    if (name in FAULT_SETTINGS && !findKinds(name).some((kind) => nemesis.includes(kind)))
+      problems.push(`--set ${name}=${formatValue(value)} requires --nemesis ${findKinds(name).join(" or ")}`);
+  const plans = PLAN_OPTIONS.map((name) => formatOptions({ [name]: options[name] }).join(" ")).filter(Boolean);
+  if (plans.length > 1)
+    problems.push(`${plans[0]} cannot be combined with ${plans[1]} (each says which trials there are)`);
+  else if (written === "none" && nemesisInterval !== undefined) problems.push(`${plans[0]} requires --nemesis`);
+  // As their schemas return them.
+  const {
+    "partition.shapes": shapes,
+    "partition.between": between,
+    ...rest
+  } = settings as FaultParams & {
+    readonly "partition.shapes"?: readonly PartitionShape[];
+    readonly "partition.between"?: readonly string[];
+  };
+  const partitions = shapes ?? (datacenters === undefined ? listUsualShapes(nodes) : ["datacenter"]);
+  const needsPeers = faults.filter(
+    (kind) => LINK_KINDS.includes(kind) && (kind !== "partition" || partitions.join() !== "clients"),
+  );
+  if (nodes.length < 2 && needsPeers.length > 0 && leaseMs === undefined) {
+    const or = needsPeers.join() === "partition" ? ", or --set partition.shapes=clients" : "";
+    problems.push(`--nemesis ${written} requires --nodes 2 or more${or} (a single node has no peers)`);
+  }
+  // A delayed link would lose its distance when the fault ends.
+  if (datacenters !== undefined && faults.includes("delay"))
+    problems.push("--nemesis delay cannot be combined with --datacenters (use --wan-delay and --wan-jitter)");
+  const places = Object.keys(datacenters?.nodes ?? {});
+  if (between !== undefined && (between.length !== 2 || places.filter((place) => between.includes(place)).length !== 2))
+    problems.push(
+      places.length < 2
+        ? `--set partition.between=${between.join()} requires --datacenters`
+        : invalidValue("--set partition.between", between.join(), `expected two of ${places.join(", ")}`),
+    );
+  for (const shape of faults.includes("partition") && nodes.length > 1 ? partitions : []) {
+    const isDatacenter = shape === "datacenter";
+    if ((isDatacenter ? places : nodes).length < NODES_MIN[shape])
+      problems.push(
+        `the partition "${shape}" requires at least ${NODES_MIN[shape]} ${isDatacenter ? "data centres" : "nodes"}`,
+      );
+  }
+  const params = Object.entries(rest).filter(([, value]) => value !== undefined);
+  return {
+    faults,
+    ...(own && own.length > 0 && { own }),
+    partitions,
+    ...(between && { between }),
+    ...(leaseMs !== undefined && { leaseMs }),
+    ...(params.length > 0 && { params: Object.fromEntries(params) }),
+    ...(trials && { trials }),
+    ...(random === true && { random }),
+    ...(nemesisInterval !== undefined && { intervalMs: nemesisInterval }),
+    ...(script !== undefined && { script }),
+  };
+}
+
+const LINK_KINDS = DRAWN_KINDS.filter((kind) => kind === "partition" || "links" in definitionOf(kind).fields).map(
+  String,
+);
+
+/** The plan of a test for which `findPlanProblems` finds nothing. */
+export function createPlan(input: RandomInput & ScheduledTest, problems: string[] = []): Plan {
+  const { nemesis, timeLimitMs } = input.test;
+  if (input.written !== null) return createWrittenPlan(input.written);
+  if (nemesis.random === true) return createRandomPlan(input);
+  if (nemesis.trials !== undefined) return createStandardPlan(input, problems);
+  if (nemesis.faults.length === 0) return createWrittenPlan([wrapSchedule([], timeLimitMs)]);
+  if (nemesis.intervalMs !== undefined) return createWrittenPlan([drawIntervals(input, nemesis.intervalMs)]);
+  return createStandardPlan(input, problems);
+}
+
+/** Why the plan of this test cannot run on its database and with its clients. */
+export function findPlanProblems(input: RandomInput & ScheduledTest): readonly string[] {
+  const { nemesis, concurrency } = input.test;
+  const problems = input.written === null ? findUnsupportedKinds(input) : [];
+  if (problems.length > 0) return problems;
+  const faults = listFaults(createPlan(input, problems).known);
+  const source = nemesis.script === undefined ? "" : `${nemesis.script}: `;
+  problems.push(...findUnsupportedFaults(input, faults).map((problem) => source + problem));
+  for (const client of new Set(faults.flatMap(({ fault }) => listClients(fault))))
+    if (numberOfClient(client) >= concurrency)
+      problems.push(
+        `a fault hits ${client}, which requires --concurrency ${numberOfClient(client) + 1} or more (clients count from 0)`,
+      );
+  return problems;
+}
+
+/** Why the database does not support the kinds of the test, with one of the words that its settings let them be drawn with. */
+function findUnsupportedKinds(input: PlanInput): string[] {
+  const { faults: kinds, params = {} } = input.test.nemesis;
+  const draws = { ...describeDraws(input), forMs: 1, turn: 0, clients: undefined };
+  if (kinds.includes("partition") && draws.shapes.length === 0)
+    return ['the partition "leader" requires a database that reports its leader'];
+  const words = Object.entries(params).flatMap(([name, values = []]) =>
+    [...values].filter((word) => typeof word === "string").map((word): FaultParams => ({ [name]: [word] })),
+  );
+  const faults = [{}, ...words].flatMap((word) =>
+    kinds.flatMap((kind) => drawFaults([kind], { ...draws, params: { ...draws.params, ...word } })),
+  );
+  return findUnsupportedFaults(
+    input,
+    faults.map((fault) => ({ fault })),
+  );
+}
+
+/** The reasons why the database does not support these faults, without duplicates. */
+export function findUnsupportedFaults(
+  { test: { nemesis, simulated }, database }: PlanInput,
+  faults: readonly Pick<TimedFault, "fault" | "after">[],
+): string[] {
+  const { faults: supported, fixedLeader } = database.support;
+  const { own } = nemesis;
+  const instead = `${simulated === true ? "a simulated cluster" : "this cluster"} supports ${[...supported.kinds, ...(own ?? [])].join(", ") || "no faults"}`;
+  const reasons = faults.flatMap((timed) => {
+    if (timed.after === "election" && fixedLeader !== undefined)
+      return `after election: there are no elections, because ${fixedLeader} always leads`;
+    const why = explainUnsupported({ ...supported, own }, timed);
+    return why === null ? [] : `${timed.fault.f}: ${why}; ${instead}`;
+  });
+  return [...new Set(reasons)];
+}
+
+/** The kinds of faults in these trials, and the names of the user's own. */
+export const listFaultNames = (trials: readonly Trial[]): readonly string[] => [
+  ...new Set(listFaults(trials).map(({ fault }) => nameFault(fault))),
+];

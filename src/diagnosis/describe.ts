@@ -1,0 +1,58 @@
+/** Describes the tested configuration as text. */
+
+import { formatCount } from "../../checker/base/text.js";
+import type { RunVerdict } from "../../checker/judge.js";
+import type { RunConfig } from "../core/test-spec.js";
+import { formatDuration, formatList } from "./format.js";
+
+/** `etcd 3.4.23; reads=linearizable`. */
+export const describeStore = ({ database: { name, title = name, version, description } }: RunConfig): string =>
+  [version === null ? title : `${title} ${version}`, ...description].join("; ");
+
+/** `register, 5 keys, values 0 to 4`. */
+export const describeWorkload = ({ workload: { name, operations, description } }: RunConfig): string =>
+  operations === undefined ? [name, ...description].join(", ") : `${name}: ${Object.keys(operations).join(", ")}`;
+
+export const describeNemesis = (config: RunConfig): string => {
+  const { faults, partitions, intervalMs } = config.nemesis;
+  if (faults.length === 0) return "no faults";
+  const names = faults.map((f) =>
+    f === "partition" && partitions.length > 0 ? `partition (${partitions.join(", ")})` : f,
+  );
+  return (
+    formatList(names) + (intervalMs === undefined ? "" : `, one of a kind about every ${formatDuration(intervalMs)}`)
+  );
+};
+
+/** What a verdict is about. */
+export interface Subject {
+  readonly database: string;
+  /** Null: not known. */
+  readonly version: string | null;
+  readonly nodes: number;
+  readonly settings: readonly string[];
+  readonly expected: readonly string[];
+}
+
+export function describeSubject(config: RunConfig, verdict: RunVerdict | null = null): Subject {
+  const { database, nodes, workload, claims, limits = [], checkers = [] } = config;
+  const models = workload.check?.consistency ?? [];
+  const named = claims.flatMap((claim) =>
+    ["consistency", "isolation"].includes(claim) && models.length > 0 ? models : claim,
+  );
+  // The run may have found nodes that serve no clients but answer reads.
+  if (verdict?.claims.includes("converges") === true) named.push("converges");
+  if (verdict?.claims.includes("durable") === true) named.push("durable");
+  const { name, title = name, version, description } = database;
+  return {
+    database: title,
+    version,
+    settings: description,
+    nodes: nodes.length,
+    expected: [...new Set([...named, ...checkers, ...limits])],
+  };
+}
+
+/** `etcd 3.4.23, 3 nodes`. */
+export const formatSubject = ({ database, version, nodes }: Subject): string =>
+  `${database}${version === null ? "" : ` ${version}`}, ${formatCount(nodes, "node")}`;

@@ -1,0 +1,128 @@
+/** A diagnosis as plain text, for the terminal, CI, test frameworks, campaigns and the list of runs. */
+
+import { formatTable } from "../../checker/base/text.js";
+import { drawOperations } from "../../checker/counterexample/picture.js";
+import { listOrderLines } from "../../checker/counterexample/steps.js";
+import type { ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
+import { describeVerdict, isEvidence, type RunVerdict } from "../../checker/judge.js";
+import { isPredicateStep } from "../../checker/model/signatures.js";
+import { joinSentences, sentenceText } from "../../checker/sentence.js";
+import { capitalize, formatOperation, truncate, escapeInvisible } from "./format.js";
+import { explainTable, listTableCells, type TrialTable } from "./trial-table.js";
+import type { IllustratedViolation, Picture, Violation } from "./violations.js";
+
+const PICTURE_LINES_MAX = 6;
+const TEXT_LINES_MAX = 6;
+const LOG_LINES_MAX = 3;
+
+/** The counterexample in words. */
+export const describeExample = ({ what, why }: Violation): string => sentenceText(joinSentences(what, why));
+
+/** The sentences after the counterexample. */
+export const describeRest = ({ meaning, circumstances, holds }: Violation): string =>
+  [meaning, circumstances, holds].filter((text) => text !== "").join(" ");
+
+/** Required checks that could not decide, which a defect must not hide. */
+export const listUndecided = ({ verdicts, claims }: RunVerdict): readonly string[] =>
+  verdicts
+    .filter((one) => one.status === "unknown" && claims.includes(one.checker) && !isEvidence(one))
+    .map((one) => `${capitalize(describeVerdict(one))}. ${capitalize(one.because)}`);
+
+/** The verdict, with the defects as its reason. */
+export function addFindings(verdict: RunVerdict, violations: readonly IllustratedViolation[]): RunVerdict {
+  if (violations.length === 0) return verdict;
+  const texts = violations.map(({ violation, picture }) => {
+    const log = picture.kind === "log" ? picture.lines.slice(-LOG_LINES_MAX) : [];
+    const quoted = log.length === 0 ? "" : `It ends with: ${log.join(" | ")}.`;
+    return [`${capitalize(violation.title)}.`, describeExample(violation), quoted, describeRest(violation)];
+  });
+  const because = [...texts.flat(), ...listUndecided(verdict)].filter((text) => text !== "").join(" ");
+  return { ...verdict, because };
+}
+
+/** Each defect with its picture. Lines are at most `columns` long. `hasTitles`: by default only if there are several. */
+export function formatFindings(
+  violations: readonly IllustratedViolation[],
+  columns: number,
+  hasTitles = violations.length > 1,
+): readonly string[] {
+  const indent = hasTitles ? "   " : "";
+  const width = columns - indent.length;
+  // Keys and values come from the database, and may contain control characters.
+  const fill = (text: string): readonly string[] => {
+    const lines = text === "" ? [] : wrap(escapeInvisible(text), width);
+    return lines.length > TEXT_LINES_MAX ? [...lines.slice(0, TEXT_LINES_MAX - 1), "… see the report"] : lines;
+  };
+  return violations.flatMap(({ violation, picture }, i) => {
+    const drawn = drawPicture(picture, width);
+    const lines = [
+      ...fill(describeExample(violation)),
+      ...(drawn.length === 0 ? [] : ["", ...drawn, ""]),
+      ...fill(describeRest(violation)),
+    ];
+    const heading = hasTitles ? [`${i + 1}. ${escapeInvisible(capitalize(violation.title))}`] : [];
+    return [...heading, ...lines.map((line) => line && indent + line), ...(lines.at(-1) === "" ? [] : [""])];
+  });
+}
+
+/** With an empty line after it. */
+export function formatTrialTable(table: TrialTable | null): readonly string[] {
+  if (table === null) return [];
+  const note = explainTable(table);
+  return [
+    ...formatTable(listTableCells(table).map((row) => row.map(escapeInvisible))),
+    ...(note === "" ? [] : [note]),
+    "",
+  ];
+}
+
+/** Breaks lines at blanks. Longer words get their own line. */
+export function wrap(text: string, width: number): string[] {
+  const lines: string[] = [];
+  let line = "";
+  for (const word of text.split(" ")) {
+    if (line !== "" && line.length + 1 + word.length > width) {
+      lines.push(line);
+      line = word;
+    } else line = line === "" ? word : `${line} ${word}`;
+  }
+  lines.push(line);
+  return lines;
+}
+
+/** Includes only operations on the keys of the anomaly, if these are known. */
+function formatTransaction(
+  { name, process, type, value }: ShownTransaction,
+  edges: readonly ShownEdge[],
+  columns: number,
+): string {
+  const keys = new Set(edges.map(({ key }) => JSON.stringify(key)));
+  const relevant = value.filter(([f, key]) => isPredicateStep(f) || keys.has(JSON.stringify(key)));
+  const shown = relevant.length === 0 ? value : relevant;
+  const who = `  ${name}  client ${process}: `;
+  return escapeInvisible(who + formatOperation({ f: "", type, value: shown }, columns - who.length).trimStart());
+}
+
+export function drawPicture(picture: Picture, columns: number): readonly string[] {
+  if (picture.kind === "replicas") return [];
+  if (picture.kind === "log")
+    return picture.lines.slice(-PICTURE_LINES_MAX).map((line) => truncate(`  ${escapeInvisible(line)}`, columns));
+  if (picture.kind === "transactions") {
+    const lines = picture.transactions.map((txn) => formatTransaction(txn, picture.edges, columns));
+    const hidden = lines.length - PICTURE_LINES_MAX + 1;
+    return hidden <= 1
+      ? lines
+      : [...lines.slice(0, PICTURE_LINES_MAX - 1), `  ${hidden} more transactions: see the report`];
+  }
+  if (picture.kind === "intervals" && picture.order !== undefined)
+    return listOrderLines(picture.order, columns - 2).map((line) => `  ${escapeInvisible(line)}`);
+  const operations =
+    picture.kind === "intervals"
+      ? picture.operations
+      : [picture.source, picture.write, picture.read].filter((op) => op !== null);
+  if (operations.length === 0) return [];
+  const lines = drawOperations(operations, columns).split("\n");
+  return lines.length > PICTURE_LINES_MAX
+    ? [`  ${operations.length} operations contradict each other: see the report`]
+    : lines;
+}

@@ -1,0 +1,137 @@
+/** Formats numbers, times, values and operations consistently for the report. */
+
+import { labelByActor } from "../../checker/counterexample/picture.js";
+import { formatDuration, formatList, formatNumber, formatPercent, formatRate } from "../../checker/base/text.js";
+import type { Json } from "../../checker/history/event.js";
+import { clientOf, type Operation } from "../../checker/history/operation.js";
+import type { ShownOperation } from "../../checker/linearizability/details.js";
+import { returnsValue, signatureOf } from "../../checker/model/signatures.js";
+import { isArray } from "../../checker/base/json.js";
+
+export { formatDuration, formatList, formatNumber, formatPercent, formatRate };
+
+const SPACE = "\u00a0";
+
+/** A time in the run, ns since its start: `4.512 s`. */
+export const formatTime = (ns: number, digits = 3): string => `${(ns / 1e9).toFixed(digits)}${SPACE}s`;
+
+/** JSON on one line, truncated after `max` characters. */
+export const formatJson = (json: Json, max = 60): string =>
+  // Each element takes at least two characters, so further elements would be truncated anyway.
+  truncate(JSON.stringify(Array.isArray(json) && json.length > max ? json.slice(0, max) : json) ?? "null", max);
+
+export const truncate = (text: string, max: number): string => {
+  if (text.length <= max) return text;
+  // By code points, so that surrogate pairs are not split. The slice limits the work for long texts.
+  const characters = Array.from(text.slice(0, max * 2 + 2));
+  return characters.length <= max ? text : `${characters.slice(0, max - 1).join("")}…`;
+};
+
+/** The key of a micro-operation, which may be any JSON. */
+export const formatKey = (key: Json): string => (typeof key === "string" ? truncate(key, 40) : formatJson(key, 40));
+
+/** `write 7`, `read → 3`, `read → nil` (never written), `read → ?` (no reply), `cas 1 → 2`, `txn r x 1, append y 3`. */
+export const formatOperation = (op: Pick<ShownOperation, "f" | "type" | "value">, max = 24): string => {
+  const mops = microOperations(op.value);
+  if (mops !== null) return transaction(truncate(op.f, max), mops, max);
+  if (showsAnswer(op.f)) {
+    const answer = op.type === "ok" ? held(op.value, Math.max(4, max - op.f.length - 3)) : "?";
+    return `${op.f} → ${answer}`;
+  }
+  if (op.f === "cas" && Array.isArray(op.value) && op.value.length === 2) {
+    const each = Math.max(4, Math.floor((max - 7) / 2));
+    return `cas ${held(op.value[0] as Json, each)} → ${held(op.value[1] as Json, each)}`;
+  }
+  const f = truncate(op.f, max);
+  const byActor = labelByActor(op.f, op.value);
+  if (byActor !== null) return byActor;
+  return op.value === null ? f : `${f} ${formatJson(op.value, Math.max(4, max - f.length - 1))}`;
+};
+
+/** Operations without an argument; their result is shown. */
+const showsAnswer = (f: string): boolean =>
+  (returnsValue(f) && signatureOf(f)?.argument === "none") || f === "drain" || f === "generate";
+
+type MicroOperation = readonly [f: string, key: Json, value: Json];
+const MICRO: ReadonlySet<Json> = new Set(["r", "w", "append", "add", "scan", "rp"]);
+
+/** The micro-operations of a transaction, [f, key, value]; null if the value has another format. */
+const microOperations = (json: Json): readonly MicroOperation[] | null => {
+  if (!isArray(json) || json.length === 0) return null;
+  const mops: MicroOperation[] = [];
+  for (const mop of json) {
+    if (!isArray(mop) || mop.length < 2 || mop.length > 3) return null;
+    const [f = null, key = null, found = null] = mop;
+    if (typeof f !== "string" || !MICRO.has(f)) return null;
+    mops.push([f, key, found]);
+  }
+  return mops;
+};
+
+/** Omits the operation name if the text would be too long. */
+const transaction = (f: string, mops: readonly MicroOperation[], max: number): string => {
+  // Each micro-operation takes at least three characters.
+  const all = mops.slice(0, max).map(microOperation).join(", ");
+  return f.length + 1 + all.length <= max ? `${f} ${all}` : truncate(all, max);
+};
+
+/** `r x` (empty or unknown result), `r x [1,2]`, `append y 3`. Long lists are shortened to their end. */
+const microOperation = ([f, name, found]: MicroOperation): string => {
+  const what = `${f} ${formatKey(name)}`;
+  if (found === null) return f === "w" ? `${what} nil` : what;
+  if (!isArray(found) || found.length <= LIST_MAX) return `${what} ${formatJson(found, 40)}`;
+  const end = found.slice(1 - LIST_MAX).map((each) => formatJson(each, 12));
+  return `${what} […,${end.join(",")}]`;
+};
+
+/** Longer lists are shortened to their last elements, which distinguish the versions. */
+const LIST_MAX = 6;
+
+/** Null, the value of a register that was never written, is shown as nil. */
+const held = (json: Json, max: number): string => (json === null ? "nil" : formatJson(json, max));
+
+/** Prepares an operation for drawing: with the result for reads and transactions, otherwise with the argument. */
+export const toShownOperation = (op: Operation): ShownOperation => ({
+  invoked: op.invoked,
+  completed: op.completed,
+  start: op.invokedTime,
+  end: op.completedTime,
+  process: clientOf(op),
+  node: op.node,
+  type: op.type,
+  f: op.f,
+  key: op.key,
+  value: op.type === "ok" && (showsAnswer(op.f) || microOperations(op.result) !== null) ? op.result : op.value,
+});
+
+/** Capitalizes the first word of a sentence, unless it is a name such as n2. */
+export const capitalize = (text: string): string =>
+  /^[\w-]+\d/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
+
+/**
+ * Splits a recorded error into its name and message: `timeout: no answer in 1000 ms` -> ["timeout", "no answer in 1000
+ * ms"].
+ */
+export const splitError = (error: string): readonly [name: string, words: string] => {
+  const [, name = error, words = ""] = /^([\w.-]{1,40})[:\s]\s*(.*)$/s.exec(error) ?? [];
+  return [name, words];
+};
+
+/** The argument of a read by predicate: `a..c` for a scan, which excludes c. */
+export const formatPredicate = (f: string, argument: Json): string =>
+  f === "scan" && Array.isArray(argument)
+    ? argument.map((bound: Json) => (bound === null ? "" : formatKey(bound))).join("..")
+    : formatKey(argument);
+
+/** `2026-11-21 12:00:00 UTC`, from a time in ISO 8601. */
+export const formatStart = (startedAt: string): string => startedAt.replace(/^(\S{10})T(\S{8}).*$/, "$1 $2 UTC");
+
+// Control characters, zero-width characters, line separators, direction overrides and lone surrogates. They could make
+// a report look different from what was stored, so they are escaped.
+const UNSEEN =
+  // oxlint-disable-next-line no-control-regex
+  /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff]|\p{Cs}/gu;
+
+/** Escapes invisible characters as \uXXXX. */
+export const escapeInvisible = (text: string): string =>
+  text.replace(UNSEEN, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);

@@ -1,0 +1,83 @@
+/** Finds and labels the messages of Maelstrom tests. The content of messages is untrusted. */
+
+import type { Json } from "../../checker/history/event.js";
+import type { ShownOperation } from "../../checker/linearizability/details.js";
+import type { RecordedMessage } from "../core/message.js";
+import { formatJson, truncate } from "./format.js";
+import type { MessageFormat, Proof } from "./messages.js";
+
+const CLIENTS = "clients";
+
+/** All messages that the client sent and received during the operation. If it timed out, until the end of the run. */
+const findDialogue = (op: ShownOperation, messages: readonly RecordedMessage[]): readonly RecordedMessage[] => {
+  const end = op.end ?? Number.POSITIVE_INFINITY;
+  return messages.filter(({ connection, sent }) => connection === op.invoked + 1 && sent >= op.start && sent <= end);
+};
+
+/**
+ * The messages that contain a value written by the operations, in the order in which they were sent. They show how the
+ * value spread. If there are none: all messages, the latest first.
+ */
+const rankBetweenNodes = (proof: Proof, messages: readonly RecordedMessage[]): readonly RecordedMessage[] => {
+  const between = messages.filter(({ from, to }) => from !== CLIENTS && to !== CLIENTS);
+  const values = new Set(proof.operations.filter(({ f }) => f !== "read").flatMap(({ value }) => findWritten(value)));
+  const related = between.filter(({ text }) =>
+    textWithoutIds(text)
+      .match(INTEGER)
+      ?.some((value) => values.has(value)),
+  );
+  return related.length > 0 ? related : between.toReversed();
+};
+
+/** Integers, also within strings, but not within names such as n1. */
+const INTEGER = /(?<![\w.])-?\d+(?![\w.])/g;
+
+/** Removes message ids. Truncated texts cannot be parsed as JSON. */
+const textWithoutIds = (text: string): string => text.replace(/"(?:msg_id|in_reply_to|id)"\s*:\s*\d+/g, "");
+
+/** The integers that an operation wrote: its value, or those of the writes `["append", 3, 7]` in a transaction. */
+const findWritten = (value: Json): readonly string[] => {
+  if (typeof value === "number") return [String(value)];
+  if (!Array.isArray(value)) return [];
+  const parts = value as readonly Json[];
+  if (parts.some(Array.isArray))
+    return parts.flatMap((part) => (Array.isArray(part) && part[0] !== "r" ? findWritten(part.at(-1) ?? null) : []));
+  return findWritten(parts.at(-1) ?? null);
+};
+
+const SELECTED_MAX = 500;
+
+const select = (proof: Proof, messages: readonly RecordedMessage[]): readonly RecordedMessage[] => [
+  ...proof.operations.flatMap((op) => findDialogue(op, messages)),
+  ...rankBetweenNodes(proof, messages).slice(0, SELECTED_MAX),
+];
+
+const LABEL_MAX = 22;
+const ENVELOPE = new Set(["type", "msg_id", "in_reply_to"]);
+
+/** `broadcast 7`, `cas x 1 2`, `read_ok […,7]`: the type of the message and its other fields. */
+const label = ({ text, bytes }: Pick<RecordedMessage, "text" | "bytes">): string => {
+  const body = parseBody(text);
+  const type = body?.["type"] ?? /"type"\s*:\s*"([\w-]{1,20})"/.exec(text)?.[1];
+  if (typeof type !== "string") return `${bytes} bytes`;
+  const fields = Object.entries(body ?? {}).filter(([name]) => !ENVELOPE.has(name));
+  return truncate([type, ...fields.map(([, value]) => formatField(value))].join(" "), LABEL_MAX);
+};
+
+/** The last element distinguishes the versions of a long list. */
+const formatField = (value: Json): string => {
+  if (typeof value === "string") return value;
+  const elements = Array.isArray(value) ? (value as readonly Json[]) : [];
+  return elements.length > 4 ? `[…,${formatJson(elements.at(-1) ?? null, 9)}]` : formatJson(value, LABEL_MAX);
+};
+
+const parseBody = (text: string): { readonly [name: string]: Json } | null => {
+  try {
+    const { body } = JSON.parse(text) as { readonly body?: { readonly [name: string]: Json } };
+    return typeof body === "object" && !Array.isArray(body) ? body : null;
+  } catch {
+    return null;
+  }
+};
+
+export const MAELSTROM_MESSAGES: MessageFormat = { select, findDialogue, rankBetweenNodes, label };

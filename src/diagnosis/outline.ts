@@ -1,0 +1,112 @@
+/** The few facts about a verdict that `run`, `check` and `ci` print. The report has all the others. */
+
+import { formatCount, formatList, formatNumber } from "../../checker/base/text.js";
+import { describeVerdict, isEvidence, listProperties, type RunVerdict } from "../../checker/judge.js";
+import type { CompletionDetails, Untested } from "../../checker/run/completion.js";
+import type { SurvivalDetails } from "../../checker/run/survival.js";
+import type { VacuityDetails } from "../../checker/run/vacuity.js";
+import { findDetails, hasThrown, type Verdict } from "../../checker/verdict.js";
+import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
+import type { RunConfig } from "../core/test-spec.js";
+import { capitalize } from "./format.js";
+import { describeSubject, formatSubject } from "./describe.js";
+import { explainProperty } from "./meanings.js";
+import { findNextStep, type NextStep } from "./next-step.js";
+import type { Diagnosis } from "./violations.js";
+
+/** A verdict with its diagnosis. `config` is null if kvtest did not record the history. */
+export interface Diagnosed extends Diagnosis {
+  readonly verdict: RunVerdict;
+  readonly config: RunConfig | null;
+}
+
+export interface Outline {
+  /** Such as `etcd 3.4.23, 3 nodes`; null if kvtest did not record the history. */
+  readonly subject: string | null;
+  /** What held, what was violated, or that neither is known. */
+  readonly title: string;
+  /** Why the verdict is unknown; otherwise empty. */
+  readonly reason: string;
+  readonly nextStep: NextStep | null;
+  /** `meaning` is null if the name is that of a limit or a checker. `found`: what its check says. */
+  readonly expected: readonly { readonly name: string; readonly meaning: string | null; readonly found: string }[];
+  /** What went wrong in a pass, although the test does not forbid it, such as `stale reads`. */
+  readonly allowed: readonly string[];
+  /** What a pass does not cover. */
+  readonly untested: readonly Untested[];
+}
+
+export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outline {
+  const { status, verdicts, claims } = verdict;
+  // The checks of unusual keys and values are no expectations: they appear only if they have found a defect.
+  const expected = verdicts
+    .filter((one) => claims.includes(one.checker) && !isEvidence(one) && !["intact", "robust"].includes(one.checker))
+    .flatMap((one) =>
+      listProperties(one).map((name) => ({ name, meaning: explainProperty(one.checker, name), found: one.because })),
+    );
+  const titles =
+    status === "valid" ? expected.map(({ name }) => name) : violations.map(({ violation }) => violation.title);
+  return {
+    subject: config && formatSubject(describeSubject(config)),
+    ...(status === "unknown"
+      ? explainUnknown(verdict)
+      : { title: titles.join(status === "valid" ? ", " : "; "), reason: "" }),
+    nextStep: findNextStep(verdict),
+    expected,
+    allowed: status === "valid" ? listAllowed(verdict) : [],
+    untested: status === "valid" ? listUntested(verdict) : [],
+  };
+}
+
+/** Missing evidence explains why other checks could not decide, unless those have failed. */
+function explainUnknown({ verdicts, claims }: RunVerdict): Pick<Outline, "title" | "reason"> {
+  const open = verdicts.filter(({ status, checker }) => status === "unknown" && claims.includes(checker));
+  const missing = open.filter(isEvidence);
+  if (missing.length === 0)
+    return { title: open.map(describeVerdict).join(", "), reason: capitalize(open[0]?.because ?? "") };
+  const reasons = [
+    ...missing.map(({ because }) => capitalize(because)),
+    ...open.filter(hasThrown).map(({ checker, because }) => `${checker}: ${because}`),
+  ];
+  return { title: "neither passed nor failed", reason: reasons.join(" ") };
+}
+
+function listAllowed({ verdicts, lostWrites }: RunVerdict): readonly string[] {
+  const describe = (one: Verdict<unknown>): string | [] => {
+    if (WORKLOAD_CHECKERS.some((name) => name === one.checker)) return `a violation of the check "${one.checker}"`;
+    // A model that is stronger than the expected one is no news.
+    return ["fresh", "converges"].includes(one.checker) ? describeVerdict(one) : [];
+  };
+  const lost = lostWrites?.count ?? 0;
+  const exits = (findDetails(verdicts, "survived") as SurvivalDetails | null)?.allowedCount ?? 0;
+  return [
+    ...verdicts.filter(({ status }) => status === "invalid").flatMap(describe),
+    ...(lost === 0 ? [] : [formatCount(lost, "lost write")]),
+    ...(exits === 0 ? [] : [`${formatCount(exits, "exit")} of a node`]),
+  ];
+}
+
+function listUntested({ verdicts }: RunVerdict): readonly Untested[] {
+  const completion = findDetails(verdicts, "completed") as CompletionDetails | null;
+  if (completion === null) return [];
+  const hasNoFault = (findDetails(verdicts, "not-vacuous") as VacuityDetails | null)?.began === 0;
+  const faults = { what: ["faults"], why: "none was injected; see --nemesis" };
+  return [...(hasNoFault ? [faults] : []), ...completion.untested];
+}
+
+const NAMED_MAX = 3;
+
+/** `a, b, c and 9 more`. */
+export const abbreviateList = (items: readonly string[]): string =>
+  formatList(
+    items.length <= NAMED_MAX + 1
+      ? items
+      : [...items.slice(0, NAMED_MAX), `${formatNumber(items.length - NAMED_MAX)} more`],
+  );
+
+/** A line for each of the first reasons, and one for all the others. */
+export function abbreviateUntested(untested: readonly Untested[]): readonly string[] {
+  const others = { what: untested.slice(NAMED_MAX).flatMap(({ what }) => what), why: "--verbose says why" };
+  const shown = untested.length <= NAMED_MAX + 1 ? untested : [...untested.slice(0, NAMED_MAX), others];
+  return shown.map(({ what, why }) => `${abbreviateList(what)} (${why})`);
+}

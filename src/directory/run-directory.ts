@@ -1,0 +1,179 @@
+/**
+ * Reads the files of a run directory. People share these directories, so everything in them is untrusted: only regular
+ * files of bounded size are read, links are not followed, and every value is validated before anything uses it.
+ */
+
+import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import * as z from "zod";
+import { parseJson } from "../../checker/base/json.js";
+import { errorMessage } from "../../checker/base/text.js";
+import type { RunVerdict } from "../../checker/judge.js";
+import type { RecordedMessage } from "../core/message.js";
+import type { RunConfig, ParseResult } from "../core/test-spec.js";
+import type { Trial } from "../core/trial.js";
+import type { Subject } from "../diagnosis/describe.js";
+import type { Trace } from "../diagnosis/trace.js";
+import type { TrialTable } from "../diagnosis/trial-table.js";
+import type { Violation } from "../diagnosis/violations.js";
+import { parseConfigFile, parseTrials } from "./config-file.js";
+import { recordRunAsInput, RUN_FILES } from "./files.js";
+
+/** Sizes that no run reaches. */
+const BYTES_MAX = {
+  config: 2 ** 20,
+  faults: 16 * 2 ** 20,
+  verdict: 256 * 2 ** 20,
+  messages: 256 * 2 ** 20,
+  traces: 16 * 2 ** 20,
+} as const;
+
+/** Identifies the history that a verdict is about, so that a changed file is noticed. */
+interface HistoryFingerprint {
+  readonly events: number;
+  /** Hexadecimal, of the bytes of the file. */
+  readonly sha256: string;
+}
+
+/** The content of `verdict.json`. */
+export interface StoredVerdict extends RunVerdict {
+  /** What was tested. Absent in files of earlier versions. */
+  readonly subject?: Subject;
+  /** The history that was checked. Absent in files of earlier versions. */
+  readonly history?: HistoryFingerprint;
+  /** The distinct defects, the most harmful first. Absent in files of earlier versions. */
+  readonly violations?: readonly Violation[];
+  readonly table?: TrialTable | null;
+}
+
+export function readConfig(dir: string): ParseResult<RunConfig> {
+  recordRunAsInput(dir);
+  return parse(dir, "config", parseConfigFile);
+}
+
+/** Reads the trials that the run has begun. They may only name nodes of the configuration. */
+export function readTrials(dir: string, { nodes }: Pick<RunConfig, "nodes">): ParseResult<readonly Trial[]> {
+  return parse(dir, "faults", (text) => parseTrials(JSON.parse(text), nodes));
+}
+
+/** Returns null when there is no valid verdict. `kvtest check` can create one from the history. */
+export function readVerdict(dir: string): StoredVerdict | null {
+  const read = parse(dir, "verdict", (text): ParseResult<StoredVerdict> => {
+    const parsed = storedVerdict.safeParse(JSON.parse(text));
+    return parsed.success ? { ok: true, value: parsed.data } : { ok: false, problems: [] };
+  });
+  return read.ok ? read.value : null;
+}
+
+/** Returns an empty list when no messages were kept. Invalid lines are ignored, since the file may have been edited. */
+export function readMessages(dir: string): readonly RecordedMessage[] {
+  const read = parse(dir, "messages", (text) => ({
+    ok: true,
+    value: text.split("\n").flatMap((line) => {
+      const parsed = message.safeParse(parseJson(line));
+      return parsed.success ? [parsed.data] : [];
+    }),
+  }));
+  return read.ok ? read.value : [];
+}
+
+/** Empty if the run has none, or the file is invalid. */
+export function readTraces(dir: string): readonly Trace[] {
+  const read = parse(dir, "traces", (text) => ({ ok: true, value: z.array(trace).parse(JSON.parse(text)) }));
+  return read.ok ? read.value : [];
+}
+
+/** The path of the recorded history. */
+export function findHistory(dir: string): ParseResult<string> {
+  const file = join(dir, RUN_FILES.history);
+  try {
+    closeSync(openRegularFile(file).fd);
+    return { ok: true, value: file };
+  } catch (error) {
+    return { ok: false, problems: [`${file}: ${explain(error)}`] };
+  }
+}
+
+/**
+ * Opens a regular file for reading. Never blocks, which opening a named pipe would do. The caller closes the descriptor.
+ *
+ * @throws for links, pipes, devices and directories
+ */
+export function openRegularFile(file: string): { readonly fd: number; readonly bytes: number } {
+  const fd = openSync(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  try {
+    const status = fstatSync(fd);
+    if (!status.isFile()) throw new Error("not a regular file");
+    return { fd, bytes: status.size };
+  } catch (error) {
+    closeSync(fd);
+    throw error;
+  }
+}
+
+/** Applies `parser` to the content of the file. Each problem names the file. */
+function parse<T>(dir: string, name: keyof typeof BYTES_MAX, parser: (text: string) => ParseResult<T>): ParseResult<T> {
+  const file = join(dir, RUN_FILES[name]);
+  const fail = (problem: string): ParseResult<T> => ({ ok: false, problems: [`${file}: ${problem}`] });
+  try {
+    const { fd, bytes } = openRegularFile(file);
+    try {
+      if (bytes > BYTES_MAX[name]) return fail(`${bytes} bytes (expected at most ${BYTES_MAX[name]})`);
+      const parsed = parser(readFileSync(fd, "utf8"));
+      return parsed.ok ? parsed : { ok: false, problems: parsed.problems.map((problem) => `${file}: ${problem}`) };
+    } finally {
+      closeSync(fd);
+    }
+  } catch (error) {
+    return fail(explain(error));
+  }
+}
+
+function explain(error: unknown): string {
+  const code = error instanceof Error && "code" in error ? error.code : null;
+  if (code === "ENOENT" || code === "ENOTDIR") return "no such file";
+  if (code === "ELOOP") return "is a link (expected a regular file)";
+  return errorMessage(error);
+}
+
+const validity = z.enum(["valid", "unknown", "invalid"]);
+
+// The details of each checker are validated where they are shown (`readCheckerDetails`).
+const storedVerdict = z.object({
+  format: z.literal(1),
+  status: validity,
+  because: z.string(),
+  claims: z.array(z.string()),
+  verdicts: z.array(
+    z.object({
+      status: validity,
+      checker: z.string(),
+      because: z.string(),
+      witness: z.array(z.int().nonnegative()),
+      details: z.unknown(),
+      lastSeen: z.array(z.int().nonnegative()).exactOptional(),
+      heldForTrials: z.int().nonnegative().exactOptional(),
+      role: z.enum(["evidence", "limit"]).exactOptional(),
+    }),
+  ),
+  lostWrites: z.object({ count: z.int().nonnegative(), possibly: z.int().nonnegative() }).nullable().default(null),
+  history: z.object({ events: z.int().nonnegative(), sha256: z.string().regex(/^[0-9a-f]{64}$/) }).exactOptional(),
+}) satisfies z.ZodType<StoredVerdict>;
+
+const trace = z.object({
+  operations: z.array(z.int()),
+  key: z.string().min(1).max(1000).nullable(),
+  lines: z.array(z.object({ time: z.number(), source: z.string(), text: z.string() })),
+}) satisfies z.ZodType<Trace>;
+
+const message = z.object({
+  from: z.string(),
+  to: z.string(),
+  sent: z.number(),
+  arrived: z.number().nullable(),
+  connection: z.number(),
+  // Absent in files of earlier versions.
+  operation: z.number().nullable().default(null),
+  bytes: z.number(),
+  text: z.string(),
+}) satisfies z.ZodType<RecordedMessage>;
