@@ -202,7 +202,8 @@ const proofOf = ({ verdicts, claims }: RunVerdict): readonly number[] =>
 
 /** Applies one lenient reading after the other, as long as there is a violation. */
 function confirmViolation(first: Judged, { history, doubts, judge }: Readings): Judged {
-  let [judged, current] = [first, history];
+  let judged = first;
+  let current = history;
   for (const doubt of doubts) {
     const reading =
       doubt.lenient?.(current, (one) => (one === history ? first : judge(one, true)).verdict.verdicts) ?? null;

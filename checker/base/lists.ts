@@ -2,7 +2,8 @@
 
 /** Number of entries of an ascending list that are less than `bound`. Searches only from `low` to `high` - 1. */
 export function countBelow(ascending: ArrayLike<number>, bound: number, low = 0, high = ascending.length): number {
-  let [from, to] = [low, high];
+  let from = low;
+  let to = high;
   while (from < to) {
     const middle = (from + to) >>> 1;
     if (ascending[middle]! < bound) from = middle + 1;
@@ -17,7 +18,8 @@ export const countAtMost = (ascending: ArrayLike<number>, bound: number): number
 
 /** The first of 0 .. count - 1 for which the condition does not hold. It must not hold for any later one either. */
 export function countWhile(count: number, holds: (i: number) => boolean): number {
-  let [from, to] = [0, count];
+  let from = 0;
+  let to = count;
   while (from < to) {
     const middle = (from + to) >>> 1;
     if (holds(middle)) from = middle + 1;

@@ -20,7 +20,8 @@ interface Chain {
 export const computeAnchors = (programs: Programs): Float64Array => {
   const { source, to, key, begun, ended, keys } = programs;
   const count = source.length;
-  const [f, s] = [Float64Array.from(ended), Float64Array.from(begun)];
+  const f = Float64Array.from(ended);
+  const s = Float64Array.from(begun);
   const next = new Int32Array(count).fill(NONE);
   for (const [node, write] of source.entries()) {
     if (write < 0) continue;

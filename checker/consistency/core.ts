@@ -27,7 +27,9 @@ export const findCycleReasons = (
   let searches = 0;
   // The loop also visits the edges that are added to the set while it runs.
   for (const edge of agenda) {
-    const [from, to, by] = [edges.from[edge]!, edges.to[edge]!, edges.by[edge]!];
+    const from = edges.from[edge]!;
+    const to = edges.to[edge]!;
+    const by = edges.by[edge]!;
     nodes.add(from).add(to);
     if (by < 0 || by === to) continue;
     nodes.add(by);
@@ -108,7 +110,8 @@ const without = (
   for (let before = -1; before !== gone.size + values.size; ) {
     before = gone.size + values.size;
     for (const [node, op] of programs.operations.entries()) {
-      const [from, to] = [programs.from[node]!, programs.to[node]!];
+      const from = programs.from[node]!;
+      const to = programs.to[node]!;
       if (values.has(from) || values.has(to)) gone.add(op);
       if (gone.has(op) && to !== NONE) values.add(to);
     }

@@ -171,8 +171,10 @@ export class Saturation {
   }
 
   #joinPast(from: number, to: number): void {
-    const [past, width] = [this.#past, this.#width];
-    const [theirs, mine] = [from * width, to * width];
+    const past = this.#past;
+    const width = this.#width;
+    const theirs = from * width;
+    const mine = to * width;
     if (past[theirs + this.#programs.program[to]!]! > to) this.#circular = true;
     let grown = false;
     for (let p = 0; p < width; p++) {
@@ -187,8 +189,10 @@ export class Saturation {
   }
 
   #joinFuture(from: number, to: number): void {
-    const [future, width] = [this.#future, this.#width];
-    const [mine, theirs] = [from * width, to * width];
+    const future = this.#future;
+    const width = this.#width;
+    const mine = from * width;
+    const theirs = to * width;
     let grown = false;
     for (let p = 0; p < width; p++) {
       const entry = future[theirs + p]!;

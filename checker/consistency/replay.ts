@@ -15,7 +15,8 @@ export const isValidOrder = (programs: Programs, nodes: readonly number[]): bool
     if (next[p] !== node) return false;
     next[p] = node + 1;
     const register = key[node]!;
-    const [seen, written] = [from[node]!, to[node]!];
+    const seen = from[node]!;
+    const written = to[node]!;
     if (seen !== NONE && seen !== value[register]) return false;
     if (written !== NONE) value[register] = written;
   }

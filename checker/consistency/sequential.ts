@@ -124,8 +124,11 @@ const nameOperation = ({ f, invoked }: Operation): string => `${f} (#${invoked})
 
 /** Describes one step of a cycle. */
 const describeStep = (programs: Programs, { edges }: Saturation, edge: number): string => {
-  const [from, to, by] = [edges.from[edge]!, edges.to[edge]!, edges.by[edge] ?? BY_SESSION];
-  const [first, second] = [programs.operations[from]!, programs.operations[to]!];
+  const from = edges.from[edge]!;
+  const to = edges.to[edge]!;
+  const by = edges.by[edge] ?? BY_SESSION;
+  const first = programs.operations[from]!;
+  const second = programs.operations[to]!;
   if (by === BY_SESSION)
     return `client ${clientOf(first)}'s ${nameOperation(first)} precedes its ${nameOperation(second)}`;
   if (by === BY_CHOICE) return `the ${nameOperation(first)} precedes the ${nameOperation(second)}`;

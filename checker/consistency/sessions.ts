@@ -41,7 +41,8 @@ export const groupBySession = memoize((history: History): Sessions => {
   const nodes: { readonly at: number; readonly source: number }[] = [];
   const writeNode = new Int32Array(operations.length);
   const unwritten: Operation[] = [];
-  let [ambiguous, writes] = [leftOut, 0];
+  let ambiguous = leftOut;
+  let writes = 0;
   for (const p of processes.keys()) {
     for (let at = programs.start[p]!; at < programs.start[p + 1]!; at++) {
       const from = source[at]!;

@@ -87,7 +87,8 @@ class OrderSearch {
     this.#writersLeft = new Int32Array(programs.values);
     this.#readersLeft = new Int32Array(programs.values);
     for (let node = 0; node < count; node++) {
-      const [from, to] = [programs.from[node]!, programs.to[node]!];
+      const from = programs.from[node]!;
+      const to = programs.to[node]!;
       if (to !== NONE) this.#writersLeft[to] = this.#writersLeft[to]! + 1;
       if (programs.required[node] === 0) continue;
       this.#requiredLeft++;
@@ -202,7 +203,8 @@ class OrderSearch {
 
   #count(node: number, by: 1 | -1): void {
     const { from, to, required } = this.#programs;
-    const [seen, written] = [from[node]!, to[node]!];
+    const seen = from[node]!;
+    const written = to[node]!;
     if (written !== NONE) this.#writersLeft[written] = this.#writersLeft[written]! + by;
     if (required[node] === 1) {
       this.#requiredLeft += by;

@@ -90,7 +90,8 @@ class Sentences {
   }
 
   #badRead(type: string, { txn, mop, writer, element }: Case<"bad-read">): string {
-    const [reader, wrote] = [this.#cast.name(txn), this.#cast.name(writer)];
+    const reader = this.#cast.name(txn);
+    const wrote = this.#cast.name(writer);
     const what = `${reader} read ${this.#element(element)} from ${this.#keyOf(mop)}, which ${wrote} wrote`;
     if (type === "skipped-append")
       return `${what}, but not after ${this.#element(this.#writers.preceding[element])}, which ${wrote} had appended first`;
@@ -131,7 +132,8 @@ class Sentences {
   }
 
   #disagreement({ txns, mops }: Case<"disagreement">): string {
-    const [a, b] = [this.#read(txns[0]!, mops[0]!), this.#read(txns[1]!, mops[1]!)];
+    const a = this.#read(txns[0]!, mops[0]!);
+    const b = this.#read(txns[1]!, mops[1]!);
     return `${a} but ${b}, and neither is a prefix of the other`;
   }
 

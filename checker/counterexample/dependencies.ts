@@ -64,7 +64,8 @@ export const findWitnesses = (
   const witnesses: number[] = [];
   // A read that shows a later version shows the earlier ones too.
   for (let version = versionKey.length - 1; version >= 0; version--) {
-    const [key, writer] = [versionKey[version]!, versionWriter[version]!];
+    const key = versionKey[version]!;
+    const writer = versionWriter[version]!;
     const isUsed = steps?.some((step) => step.kind === "ww" && step.version === version) ?? true;
     if (version >= versionStart[key]! + ordered[key]! || (!isUsed && ended[writer] !== OPEN_END)) continue;
     const element = mopTarget[findMops(id[writer]!, WRITE, keyId[key]!)[0]!]!;
@@ -145,13 +146,15 @@ class DependencyText {
   }
 
   edge(one: Dependency): ShownEdge {
-    const [from, to] = [this.#name(one.from), this.#name(one.to)];
+    const from = this.#name(one.from);
+    const to = this.#name(one.to);
     const { kind } = one;
     if (kind === "process" || kind === "realtime") {
       const none = { key: null, value: null, nextValue: null, fromMop: null, toMop: null };
       return { from, to, kind, because: this.#sentence(one), ...none };
     }
-    const [value, nextValue] = [this.#value(one.version), this.#value(one.next)];
+    const value = this.#value(one.version);
+    const nextValue = this.#value(one.next);
     const place = (txn: number, mop: number): number => findStep(this.#history, this.#committed.id[txn]!, mop);
     return {
       from,
@@ -168,15 +171,18 @@ class DependencyText {
 
   /** "the order of T1 and T2 is unknown, but each one leads to a contradiction. If T1 came first, ..." */
   either([a, b]: readonly [number, number], [first, second]: readonly string[]): string {
-    const [one, other] = [this.#writer(a), this.#writer(b)];
+    const one = this.#writer(a);
+    const other = this.#writer(b);
     return `the order of ${one} and ${other} is unknown, but each one leads to a contradiction. If ${one} came first, ${first}. If ${other} came first, ${second}`;
   }
 
   #sentence(one: Dependency): string {
-    const [a, b] = [this.#name(one.from), this.#name(one.to)];
+    const a = this.#name(one.from);
+    const b = this.#name(one.to);
     if (one.kind === "process" || one.kind === "realtime") return this.#timeSentence(one, a, b);
     const key = this.#key(one.key);
-    const [value, next] = [formatElement(this.#value(one.version)), formatElement(this.#value(one.next))];
+    const value = formatElement(this.#value(one.version));
+    const next = formatElement(this.#value(one.next));
     if (this.#committed.cumulative) return this.#listSentence(one, { a, b, key, value, next });
     if (isMissedRow(this.#committed, one.read)) {
       const predicate = formatPredicate(
@@ -219,7 +225,8 @@ class DependencyText {
   #timeSentence(one: Dependency, a: string, b: string): string {
     const { txnCompleted, txnInvoked, txnBegun, txnProcess, txnClient, txnCompletedTime, txnInvokedTime } =
       this.#history;
-    const [from, to] = [this.#committed.id[one.from]!, this.#committed.id[one.to]!];
+    const from = this.#committed.id[one.from]!;
+    const to = this.#committed.id[one.to]!;
     const completed = txnCompleted[from]!;
     if (one.kind === "process" || (txnInvoked[to] === NOT_INVOKED && txnProcess[from] === txnProcess[to])) {
       return `client ${txnClient[to]} completed ${a} (event ${completed}) before ${b}`;
@@ -281,7 +288,8 @@ class DependencyText {
     if (step !== undefined) return this.#mops(kind === "rw" ? from : to, key, READ).find((mop) => mop >= step >> 1)!;
     const reads = this.#mops(kind === "rw" ? from : to, key, READ);
     const element = (one: number): number => (one < 0 ? -1 : this.#history.mopTarget[this.#writeOf(one)]!);
-    const [wanted, missing] = [element(version), kind === "rw" ? element(next) : -1];
+    const wanted = element(version);
+    const missing = kind === "rw" ? element(next) : -1;
     const shows = (mop: number): boolean => {
       const target = this.#history.mopTarget[mop]!;
       if (!this.#committed.cumulative) return wanted < 0 ? target < 0 : target === wanted;

@@ -41,7 +41,8 @@ export const nameAnomaly = (anomaly: ExplainedAnomaly): string => {
 
 /** A transaction missed a write that an earlier one had read. */
 const isInversion = (edges: readonly ShownEdge[]): boolean => {
-  const [missed, seen] = [edges.find(({ kind }) => kind === "rw"), edges.find(({ kind }) => kind === "wr")];
+  const missed = edges.find(({ kind }) => kind === "rw");
+  const seen = edges.find(({ kind }) => kind === "wr");
   return missed?.to === seen?.from;
 };
 

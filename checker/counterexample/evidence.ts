@@ -50,7 +50,8 @@ export class AnomalyEdges {
     });
     return updates.map(({ txn, read }, i) => {
       const other = updates[(i + 1) % updates.length]!;
-      const [seen, wrote] = [this.#value(read), this.#value(other.write)];
+      const seen = this.#value(read);
+      const wrote = this.#value(other.write);
       const because = this.#missedUpdate(
         this.#cast.name(txn),
         this.#cast.name(other.txn),
@@ -65,7 +66,8 @@ export class AnomalyEdges {
   }
 
   #missedUpdate(a: string, b: string, key: string, seen: Json, wrote: Json): string {
-    const [had, has] = [formatElement(seen), formatElement(wrote)];
+    const had = formatElement(seen);
+    const has = formatElement(wrote);
     if (this.#list) {
       return `${a} read ${key} as ${seen === null ? "empty" : had}, without ${has}, which ${b} appended to the same version`;
     }
@@ -81,7 +83,8 @@ export class AnomalyEdges {
     while (before >= mopStart[txn]! && mopKey[before] !== mopKey[mop]) before--;
     const edges: ShownEdge[] = [];
     if (before >= mopStart[txn]!) {
-      const [did, key] = [this.#value(before), this.#key(mop)];
+      const did = this.#value(before);
+      const key = this.#key(mop);
       const wrote = this.#list ? `appended ${formatElement(did)} to ${key}` : `wrote ${key} = ${formatElement(did)}`;
       const first = mopKind[before] === READ ? `read ${key} = ${formatElement(did)}` : wrote;
       const because = `${name} ${first}, and afterwards read ${key} = ${formatElement(this.#value(mop))}`;
@@ -96,7 +99,8 @@ export class AnomalyEdges {
   repeated({ txn, mop, element }: Case<"odd-element">): readonly ShownEdge[] {
     const origin = this.#origin(element);
     if (origin.mop < 0) return [];
-    const [writer, reader] = [this.#cast.name(origin.txn), this.#cast.name(txn)];
+    const writer = this.#cast.name(origin.txn);
+    const reader = this.#cast.name(txn);
     const list = this.#history.lists[this.#history.mopTarget[mop] ?? NOTHING] ?? [];
     const places = list
       .slice(0, this.#history.mopLength[mop])
@@ -128,7 +132,8 @@ export class AnomalyEdges {
     const edges = shown.flatMap((write, i): ShownEdge[] => {
       const next = shown[i + 1];
       if (next === undefined || next.txn === write.txn) return [];
-      const [a, b] = [this.#cast.name(write.txn), this.#cast.name(next.txn)];
+      const a = this.#cast.name(write.txn);
+      const b = this.#cast.name(next.txn);
       const [had, has] = [write.element, next.element].map((element) =>
         formatElement(this.#history.elementValue(element)),
       );
@@ -154,13 +159,16 @@ export class AnomalyEdges {
     if (a === undefined || b === undefined) return [];
     let at = 0;
     while (a[at] !== undefined && a[at] === b[at]) at++;
-    const [left, right] = [a[at]!, b[at]!];
-    const [wroteLeft, wroteRight] = [this.#origin(left), this.#origin(right)];
+    const left = a[at]!;
+    const right = b[at]!;
+    const wroteLeft = this.#origin(left);
+    const wroteRight = this.#origin(right);
     // Names the transactions in drawing order: writer and reader of one value, then reader and writer of the other.
     const side = one.txn === other.txn ? [one, other, wroteLeft, wroteRight] : [wroteLeft, one, other, wroteRight];
     for (const { txn, mop } of side) if (mop >= 0) this.#cast.name(txn);
     const [x, y] = [left, right].map((element) => formatElement(this.#history.elementValue(element)));
-    const [p, q] = [this.#cast.name(one.txn), this.#cast.name(other.txn)];
+    const p = this.#cast.name(one.txn);
+    const q = this.#cast.name(other.txn);
     const item = `item ${at + 1} of ${this.#key(one.mop)}`;
     const who = p === q ? `${p} read ${x} and later ${y}` : `${p} read ${x}, and ${q} read ${y}`;
     const differs = `${who} as ${item}, although lists grow only at their end`;
@@ -172,7 +180,9 @@ export class AnomalyEdges {
   }
 
   #wrote(from: Origin, to: Origin, element: number): ShownEdge {
-    const [writer, reader, key] = [this.#cast.name(from.txn), this.#cast.name(to.txn), this.#key(to.mop)];
+    const writer = this.#cast.name(from.txn);
+    const reader = this.#cast.name(to.txn);
+    const key = this.#key(to.mop);
     const value = formatElement(this.#history.elementValue(element));
     const did = this.#list ? `appended ${value} to ${key}` : `wrote ${key} = ${value}`;
     const because = `${writer} ${did}${from.txn === to.txn ? " only afterwards" : `, which ${reader} read`}`;
@@ -226,7 +236,8 @@ export class AnomalyEdges {
       const start = mopStart[txn]!;
       for (let mop = start; mop < start + mopCount[txn]!; mop++) {
         if (mopKind[mop] !== READ || (mopTarget[mop] ?? NOTHING) < 0) continue;
-        const [end, length] = [ends[mopTarget[mop]!]!, mopLength[mop]!];
+        const end = ends[mopTarget[mop]!]!;
+        const length = mopLength[mop]!;
         if (end < 0 || length < end || length >= shortest) continue;
         shortest = length;
         best = { txn, mop };

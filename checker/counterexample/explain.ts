@@ -114,7 +114,8 @@ function lostUpdate({ history, positions, sources }: RegisterPart): Reason | nul
   const sure = positions.filter((i) => from[i] !== NONE && to[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY);
   for (const [place, i] of sure.entries()) {
     const other = sure.slice(place + 1).find((j) => from[j] === from[i]);
-    const [first, second] = [operations[i], operations[other ?? NONE]];
+    const first = operations[i];
+    const second = operations[other ?? NONE];
     if (first === undefined || second === undefined) continue;
     const settersCount = sources.settersOf(i).length;
     if (settersCount > (from[i] === INIT ? 0 : 1)) continue;
@@ -137,7 +138,8 @@ function newThenOld({ history, positions, sources }: RegisterPart): Reason | nul
   const { from, to, operations, start, end } = history;
   const seeing = positions.filter((i) => from[i] !== NONE);
   const [i, j] = [...seeing].sort((a, b) => end[a]! - end[b]!);
-  const [first, second] = [operations[i ?? NONE], operations[j ?? NONE]];
+  const first = operations[i ?? NONE];
+  const second = operations[j ?? NONE];
   if (seeing.length !== 2 || i === undefined || j === undefined || first === undefined || second === undefined)
     return null;
   if (to[i] !== NONE || to[j] !== NONE || from[i] === from[j] || end[i]! > start[j]!) return null;
@@ -158,7 +160,8 @@ function noOrder({ history, positions, part, until }: RegisterPart): Reason {
   const query = { shown, starts: [{ state: INIT, done: [] }], nodesMax: NODES_MAX };
   const orders = positions.length > EXPLORED_MAX ? null : exploreOrders(input, query);
   if (orders?.answer === "illegal") {
-    const [phrase, sentence] = [describeUniquely(operations, phraseOf), describeUniquely(operations, sentenceOf)];
+    const phrase = describeUniquely(operations, phraseOf);
+    const sentence = describeUniquely(operations, sentenceOf);
     const names: PositionNames = {
       indexOf: (i) => operations[i]!.invoked,
       phraseOf: (i) => phrase(operations[i]!),

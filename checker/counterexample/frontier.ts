@@ -38,7 +38,9 @@ export function computeFrontier(input: SearchInput, budget: RemainingSteps): Fro
   const before = budget.left;
   const stepsMax = Math.min(STEPS_MAX, before);
   const moments: FrontierStep[] = [{ at: -1, starts: [{ state: 0, done: [] }] }];
-  let [open, next, starts]: [number[], number, readonly Start[]] = [[], 0, moments[0]?.starts ?? []];
+  let open: number[] = [];
+  let next = 0;
+  let starts: readonly Start[] = moments[0]?.starts ?? [];
   for (const [passed, position] of byEnd.entries()) {
     // At this rate, the budget would run out long before the end.
     if (before - budget.left > stepsMax * Math.min(1, 0.1 + (2 * passed) / byEnd.length)) return null;

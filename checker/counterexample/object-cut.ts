@@ -117,7 +117,8 @@ function mergeStrings(automaton: Automaton, operations: readonly Operation[]): A
 export function cutAtStart(model: Model<unknown>, operations: readonly Operation[], until: number): ObjectCut | null {
   if (operations.length > FROM_START_MAX) return null;
   const end = operations.map(endOf).map((one) => (one > until ? Number.POSITIVE_INFINITY : one));
-  const [shown, starts] = [operations.map((_, i) => i), [{ state: 0, done: [] }]];
+  const shown = operations.map((_, i) => i);
+  const starts = [{ state: 0, done: [] }];
   // Merged states are harder to describe, so they are the second choice.
   for (const automaton of [new ModelAutomaton(model, operations), viewsOf(model, operations)(null)]) {
     const input = { automaton, start: operations.map((op) => op.invoked), end };

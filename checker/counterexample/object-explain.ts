@@ -104,7 +104,8 @@ function overtaken(puts: readonly Operation[], takes: readonly Operation[]): Rea
     if (endOf(a) >= b.invoked) continue;
     const taken = (put: Operation): Operation | undefined =>
       takes.find((op) => canonical(op.result) === canonical(put.value));
-    const [first, second] = [taken(a), taken(b)];
+    const first = taken(a);
+    const second = taken(b);
     if (second === undefined || endOf(second) >= (first?.invoked ?? Number.POSITIVE_INFINITY)) continue;
     const removal = first === undefined ? "was never dequeued" : `was dequeued later, by client ${clientOf(first)}`;
     return {

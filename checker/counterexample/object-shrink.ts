@@ -84,7 +84,8 @@ function shrinkOnce(history: readonly Operation[], model: Model<unknown>, { isIl
     (one) => isKept.has(one) || (one.kind === "operations" && one.name.startsWith("read ")),
   );
   const left = kept.flatMap((piece) => (piece.kind === "element" ? [piece.name] : []));
-  const [operations, original] = [current.map(({ op }) => op), new Set(history)];
+  const operations = current.map(({ op }) => op);
+  const original = new Set(history);
   return {
     operations,
     isReduced: operations.some((op) => !original.has(op)),

@@ -63,9 +63,12 @@ class Seen {
     const order: number[] = [];
     for (let i = 0; i < from.length; i++) if (from[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY) order.push(i);
     order.sort((a, b) => end[a]! - end[b]!);
-    let [latest, value, second] = [Number.NEGATIVE_INFINITY, NONE, Number.NEGATIVE_INFINITY];
+    let latest = Number.NEGATIVE_INFINITY;
+    let value = NONE;
+    let second = Number.NEGATIVE_INFINITY;
     for (const i of order) {
-      const [begun, seen] = [start[i]!, from[i]!];
+      const begun = start[i]!;
+      const seen = from[i]!;
       if (seen === value) latest = Math.max(latest, begun);
       else if (begun > latest) [latest, value, second] = [begun, seen, latest];
       else second = Math.max(second, begun);

@@ -44,7 +44,8 @@ interface OrderRow {
 export function listOrderLines(order: LongestOrder, columns: number): readonly string[] {
   const rows = tabulateOrder(order).map((row) => ({ ...row, state: row.state ?? REJECTED }));
   const widthOf = (name: keyof OrderRow): number => Math.max(...rows.map((row) => row[name].length));
-  const [marks, texts] = [widthOf("mark"), widthOf("text")];
+  const marks = widthOf("mark");
+  const texts = widthOf("text");
   const isNarrow = marks + texts + widthOf("state") + 4 > columns;
   return [
     "The longest legal order found, and the state after each step:",

@@ -36,7 +36,8 @@ export class TransactionNames {
 }
 
 const show = (history: TxnHistory, txn: number, name: string): ShownTransaction => {
-  const [invoked, completed] = [history.txnInvoked[txn] ?? NOT_INVOKED, history.txnCompleted[txn] ?? NEVER];
+  const invoked = history.txnInvoked[txn] ?? NOT_INVOKED;
+  const completed = history.txnCompleted[txn] ?? NEVER;
 
   return {
     name,

@@ -20,7 +20,8 @@ export class Reach {
     this.#size = nodes.length;
     this.#words = (nodes.length + 31) >> 5;
     this.#rows = new Int32Array(nodes.length * this.#words);
-    const [rows, words] = [this.#rows, this.#words];
+    const rows = this.#rows;
+    const words = this.#words;
     let work = 0;
     for (let at = nodes.length - 1; at >= 0; at--) {
       const row = at * words;
@@ -38,7 +39,8 @@ export class Reach {
 
   /** Returns false if one of them is not among the nodes. A node reaches itself. */
   has(from: number, to: number): boolean {
-    const [a, b] = [this.#position[from]! - this.#start, this.#position[to]! - this.#start];
+    const a = this.#position[from]! - this.#start;
+    const b = this.#position[to]! - this.#start;
     if (a < 0 || b < 0 || a >= this.#size || b >= this.#size) return false;
     return a === b || (this.#rows[a * this.#words + (b >> 5)]! & (1 << (b & 31))) !== 0;
   }

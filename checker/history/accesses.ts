@@ -45,7 +45,10 @@ export function accessesByKey(columns: OperationColumns, initial?: Json): readon
   return found;
 }
 
-const [READ, WRITE, CAS, FOREIGN] = [0, 1, 2, 3];
+const READ = 0;
+const WRITE = 1;
+const CAS = 2;
+const FOREIGN = 3;
 const KINDS: { readonly [f: string]: number } = { read: READ, write: WRITE, cas: CAS };
 
 /** Stands for a missing code. Codes of values are larger. */
@@ -80,7 +83,8 @@ function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAcce
   };
   return order.map((place) => {
     const name = keys[place + NO_KEY] ?? null;
-    const [first, last] = [starts[place]!, starts[place + 1]!];
+    const first = starts[place]!;
+    const last = starts[place + 1]!;
     ids.restart(values.code(initial ?? columns.initial.get(name) ?? null));
     unpack(first, last);
     return {

@@ -60,7 +60,8 @@ export class CallTable {
   finish(): string[] {
     const { operations, micro } = this.#input;
     const count = this.#start.length;
-    const [start, end] = [this.#start.buffer, this.#end.buffer];
+    const start = this.#start.buffer;
+    const end = this.#end.buffer;
     const order = Array.from({ length: count }, (_, call) => call).sort(
       (a, b) => start[a]! - start[b]! || end[a]! - end[b]! || a - b,
     );
@@ -95,7 +96,8 @@ export class CallTable {
     previous: ReadonlyMap<number, number>,
     visit: (call: number, isReturn: boolean) => void,
   ): void {
-    const [start, end] = [this.#start.buffer, this.#end.buffer];
+    const start = this.#start.buffer;
+    const end = this.#end.buffer;
     const startRank = new Int32Array(order.length);
     const endRank = new Int32Array(order.length).fill(LAST);
     for (const [call, before] of previous) {
@@ -141,10 +143,13 @@ export class CallTable {
    * calls. `kept`: of one client for each time, because ordering those of two would also order calls of different clients.
    */
   #findTouching(order: readonly number[]): { readonly [which in "all" | "kept"]: ReadonlyMap<number, number> } {
-    const [start, end] = [this.#start.buffer, this.#end.buffer];
-    const [all, kept] = [new Map<number, number>(), new Map<number, number>()];
+    const start = this.#start.buffer;
+    const end = this.#end.buffer;
+    const all = new Map<number, number>();
+    const kept = new Map<number, number>();
     const latest = new Map<number, number>();
-    let [time, client] = [Number.NaN, ABSENT];
+    let time = Number.NaN;
+    let client = ABSENT;
     for (const call of order) {
       const process = this.#rows.buffer[call * WIDTH]!;
       const before = latest.get(process);
@@ -168,7 +173,8 @@ export class CallTable {
     const clients = new Int32Array(this.#start.length);
     /** For each client, the latest calls of it and of its copies. */
     const busy = new Map<number, number[]>();
-    let [overlapping, unnamed] = [0, 0];
+    let overlapping = 0;
+    let unnamed = 0;
     for (const call of order) {
       const process = this.#rows.buffer[call * WIDTH]!;
       if (process === ABSENT || process === NULL) {

@@ -33,7 +33,8 @@ export function assignUnknownValues(table: OperationTable): number {
   }
   let assigned = 0;
   for (const row of rowsByCompletion(completed.subarray(0, count))) {
-    const [rows, answer] = [waiting.get(key[row]!) ?? [], result[row]!];
+    const rows = waiting.get(key[row]!) ?? [];
+    const answer = result[row]!;
     if (rows.length === 0 || type[row] !== OK || !returnsValue(names[f[row]!]!)) continue;
     if (table.emptyAnswers.has(table.invoked[row]!)) continue;
     const isList = values.lengthOf(answer) !== -1;

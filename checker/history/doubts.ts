@@ -53,7 +53,8 @@ export function doubtUnusedFields(mapper: Mapper, history: History, unused: Int3
     // Jepsen's checkers ignore other members.
     if (mapper.isJepsen && witness.length === 0) return null;
     const events = new Set(witness);
-    const [arguments_, answers] = [new Set<number>(), new Set<number>()];
+    const arguments_ = new Set<number>();
+    const answers = new Set<number>();
     for (let row = 0; row < count; row++) {
       if (events.size > 0 && !events.has(invoked[row]!) && !events.has(completed[row]!)) continue;
       arguments_.add(unused[invoked[row]!] ?? 0);
@@ -114,7 +115,8 @@ export const doubtUnusedAnswers = ({ mapping }: Mapper, history: History): Doubt
       const code = result[row]!;
       if (answer === "value" || code === value[row] || code === NULL || code === TRUE || type[row] !== OK) continue;
       if (answer === "element" || answer === "other" || (answer !== "none" && code === FALSE)) continue;
-      const [name, text] = [names[f[row]!]!, values.text(code)];
+      const name = names[f[row]!]!;
+      const text = values.text(code);
       if ((name === "delete" && (code === 0 || code === 1)) || text === "" || proposeOutcome(text) === "ok") continue;
       if (mapping.returns === "argument" && values.itemsOf(value[row]!)[1] === code) continue;
       if (events.size > 0 && !accused.has(key[row]!)) continue;
@@ -144,7 +146,8 @@ export function doubtResults(mapper: Mapper): readonly Doubt[] {
     });
     const [first] = rows;
     if (first === undefined) return null;
-    const [name, text] = [names[f[first]!], values.text(result[first]!)];
+    const name = names[f[first]!];
+    const text = values.text(result[first]!);
     const rule = `${name}:${patternOf(text)}`;
     const fields = hasOtherValue(first) ? `type=${mapper.nameOf("result")}` : "type=NAME,result=NAME";
     return {
@@ -250,7 +253,8 @@ export function markEmptyAnswers(mapper: Mapper, table: OperationTable): void {
   for (let row = 0; row < count; row++) {
     const code = result[row]!;
     if (type[row] !== OK || isTaking[f[row]!] === false || code >= NULL || added.has(code)) continue;
-    const [name, text] = [names.names[f[row]!]!, values.text(code)];
+    const name = names.names[f[row]!]!;
+    const text = values.text(code);
     if (!isEmptyWord(text) || hasRule(mapper, name, text)) continue;
     mapper.addRule(`${name}:${text}=no`);
     table.emptyAnswers.add(table.invoked[row]!);
@@ -294,7 +298,8 @@ export const doubtTextsOfNumbers = (isExact: boolean): Doubt => ({
     let code = -values.count;
     while (code < 0 && !(values.isScalar(code) && isNumberText(values.value(code)))) code++;
     if (code === 0) return null;
-    const [written, returned] = [new Set<Json>(), new Set<Json>()];
+    const written = new Set<Json>();
+    const returned = new Set<Json>();
     for (const { f, value, result } of history.operations) {
       // Records of whole operations may have the result of a read as its value.
       if (!returnsValue(f)) mapScalars(value, (scalar) => written.add(scalar).size);

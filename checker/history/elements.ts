@@ -92,7 +92,8 @@ export class Elements {
 
   /** Moves the elements of a key to a larger range at the end. */
   #widen(key: number, code: number): void {
-    const [start, length] = [this.#start.buffer[key]!, this.#length.buffer[key]!];
+    const start = this.#start.buffer[key]!;
+    const length = this.#length.buffer[key]!;
     const wider = Math.max(2 * length + 16, code + 1);
     if (this.#end + wider > this.#dense.length)
       this.#dense = widened(this.#dense, new Int32Array(2 * (this.#end + wider)));

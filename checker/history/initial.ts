@@ -227,7 +227,8 @@ export const doubtInitial = (proof: readonly number[]): Doubt => ({
         : Array.from(findUnwritten(transactions), ([key, value]) => ({ key, value, isEarly: true }));
     const shown = observations.filter(({ value }) => value !== null);
     const { count, invoked, key, keys } = columnsOf(history);
-    const [events, accused] = [new Set(proof), new Set<string | null>()];
+    const events = new Set(proof);
+    const accused = new Set<string | null>();
     for (let row = 0; row < count; row++) if (events.has(invoked[row]!)) accused.add(keys[key[row]!] ?? null);
     const first = shown.find((one) => transactions !== null || accused.has(one.key));
     if (first === undefined) return null;

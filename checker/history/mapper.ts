@@ -115,7 +115,9 @@ export class Mapper {
     const named = (field: string): string | undefined =>
       [...first.keys()].find((name) => !fields.has(name) && proposeField(name, "top")?.field === field);
     const names = [...first.keys()].map((name) => ({ name, parent: null as Column | null }));
-    const [input, output, type] = [named("value"), named("result"), first.get("type")];
+    const input = named("value");
+    const output = named("result");
+    const type = first.get("type");
     const hasNoName =
       named("f") === undefined && [...fields].every(([path, outcome]) => outcome !== "f" || path.includes("."));
     if (hasNoName && input !== undefined && values.entriesOf(first.get(input)!) !== null) {

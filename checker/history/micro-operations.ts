@@ -175,7 +175,8 @@ export class MicroOperations {
       return;
     }
     const isAnswered = type === OK_WORD || (hasResults(type) && value !== NULL);
-    const [argument, answer] = [values.value(subject), isAnswered ? values.value(value) : []];
+    const argument = values.value(subject);
+    const answer = isAnswered ? values.value(value) : [];
     const problem = findPredicateProblem(name, argument, answer);
     this.problem ??= problem;
     if (problem !== null) return;

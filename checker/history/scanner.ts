@@ -208,7 +208,8 @@ export class Scanner {
     }
     this.at = at;
     if (at - start <= EXACT_DIGITS) return value - origin.high * HIGH - origin.low;
-    let [high, low] = [0, 0];
+    let high = 0;
+    let low = 0;
     for (let i = start; i < at - HIGH_DIGITS; i++) high = high * 10 + (bytes[i]! - ZERO);
     for (let i = at - HIGH_DIGITS; i < at; i++) low = low * 10 + (bytes[i]! - ZERO);
     return (high - origin.high) * HIGH + (low - origin.low);

@@ -171,7 +171,8 @@ export function repeatsSteps(request: Json, answer: Json): boolean {
   return (
     request.length === answer.length &&
     request.every((step, i) => {
-      const [[f = null, key = null, value = null], done] = [isArray(step) ? step : [], answer[i]!];
+      const [f = null, key = null, value = null] = isArray(step) ? step : [];
+      const done = answer[i]!;
       const isOpen = value === null || isReadStep(f);
       const expected = isOpen ? [f, key] : [f, key, value];
       return isArray(done) && canonical(done.slice(0, expected.length)) === canonical(expected);

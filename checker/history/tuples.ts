@@ -39,7 +39,8 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
   const lineOf = (row: number): number => lines.buffer[invoked[row]!] ?? 0;
   for (let row = findInitialRows(table.columns()) === null ? 0 : 1; row < count; row++) {
     if (takesRange[f[row]!] === true) continue;
-    const [argument, answer] = [value[row]!, result[row]!];
+    const argument = value[row]!;
+    const answer = result[row]!;
     // Some clients choose the key of a read when they execute it.
     const tuple = argument === NULL && isRead[f[row]!] === true ? answer : argument;
     if (!isTuple(tuple, row)) {

@@ -204,7 +204,8 @@ const runsOf = (committed: Committed, { of, place }: Chains): Runs => {
 
 /** The index of the last number up to `limit` in an ascending part of an array; -1 if there is none. */
 const lastUpTo = (numbers: Int32Array, start: number, end: number, limit: number): number => {
-  let [low, high] = [start, end];
+  let low = start;
+  let high = end;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (numbers[middle]! <= limit) low = middle + 1;
@@ -235,8 +236,10 @@ const passSets = (
       for (let edge = start[node]!; edge < start[node + 1]!; edge++) set |= sets[to[edge]!]!;
       if (node < txns) {
         for (let read = readStart[node]!; set !== 0 && read < readStart[node + 1]!; read++) {
-          const [key, version] = [readKey[read]!, readVersion[read]!];
-          const [first, last] = [versionStart[key]!, versionStart[key + 1]!];
+          const key = readKey[read]!;
+          const version = readVersion[read]!;
+          const first = versionStart[key]!;
+          const last = versionStart[key + 1]!;
           if (first >= low + SET || last <= low) continue;
           const slot = version < 0 ? versions + key : version;
           for (let at = Math.max(first, low); at < Math.min(last, low + SET); at++) {

@@ -74,7 +74,8 @@ class Events {
     this.nodes = knot + (rule === "parallel-snapshot" ? 0 : keys);
     const { readVersion, versionWriter } = committed;
     const edges = new EdgeList(3 * txns + 2 * readVersion.length + versionWriter.length);
-    const [begin, end] = [(txn: number) => this.begin(txn), (txn: number) => this.end(txn)];
+    const begin = (txn: number) => this.begin(txn);
+    const end = (txn: number) => this.end(txn);
     if (this.split) for (let txn = 0; txn < txns; txn++) edges.add(begin(txn), end(txn));
     addGivenOrder(committed, order, { begin, end, link }, edges);
     this.#addReads(edges);
@@ -187,9 +188,11 @@ const firstOrder = (events: Events): Int32Array | null => {
     rank[events.begin(txn)] = obstacles.deadline[txn]!;
     rank[events.end(txn)] = obstacles.deadline[txn]!;
   }
-  const [ready, held] = [new Heap(rank), new Heap(rank)];
+  const ready = new Heap(rank);
+  const held = new Heap(rank);
   // The events that wait for another one, as linked lists.
-  const [firstWaiting, nextWaiting] = [new Int32Array(nodes).fill(-1), new Int32Array(nodes)];
+  const firstWaiting = new Int32Array(nodes).fill(-1);
+  const nextWaiting = new Int32Array(nodes);
   for (let node = 0; node < nodes; node++) if (missing[node] === 0) ready.push(node);
   let placed = 0;
   while (true) {
@@ -410,7 +413,9 @@ class Search {
   run(): CommitOrder {
     const workMax = this.#workMax;
     let isLocal = true;
-    let [asked, latest, stalled] = [0, Number.POSITIVE_INFINITY, 0];
+    let asked = 0;
+    let latest = Number.POSITIVE_INFINITY;
+    let stalled = 0;
     while (true) {
       this.#explained = true;
       this.#required = [];

@@ -214,7 +214,8 @@ const externalReads = (
     elements.map((one) => (one < 0 ? INITIAL_VERSION : ofElement[one]!)),
   );
   const readStep = history.predicates.size === 0 ? null : new Int32Array(reads.length);
-  let [count, predicate] = [0, -1];
+  let count = 0;
+  let predicate = -1;
   for (let i = 0; i < reads.length; i++) {
     const mop = reads[i]!;
     if (readStep !== null) {

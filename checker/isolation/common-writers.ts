@@ -57,7 +57,8 @@ export class CommonWriters {
     if (key === other) return version > otherVersion ? this.#writer[version]! : -1;
     const implied = this.#implied.get(key * this.#keys + other);
     if (implied === undefined) return -1;
-    let [low, high] = [0, implied.at.length];
+    let low = 0;
+    let high = implied.at.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (implied.at[middle]! <= version) low = middle + 1;

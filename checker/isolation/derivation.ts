@@ -66,7 +66,8 @@ export const derive = (committed: Committed, level: Level): Derivation | null =>
         ({ kind, from, to }) =>
           kind !== "rw" && from === committed.versionWriter[one] && to === committed.versionWriter[other],
       );
-    const [first, second] = [before(a, b), before(b, a)];
+    const first = before(a, b);
+    const second = before(b, a);
     if (first !== undefined) force(a, b, [first]);
     else if (second !== undefined) force(b, a, [second]);
   }
@@ -76,7 +77,8 @@ export const derive = (committed: Committed, level: Level): Derivation | null =>
     if (found !== null) return { forced: needed(committed, forced, [found]), cycles: [found], either: null };
     let shortest: Derivation | null = null;
     for (const [a, b] of known.open()) {
-      const [first, second] = [assuming(a, b), assuming(b, a)];
+      const first = assuming(a, b);
+      const second = assuming(b, a);
       if (first !== null && second !== null) {
         const length = first.length + second.length;
         if (shortest === null || length < shortest.cycles[0]!.length + shortest.cycles[1]!.length) {
@@ -185,7 +187,8 @@ const dependencies = (committed: Committed, order: Order, known: VersionOrder): 
   }
   for (let txn = 0; txn < txns; txn++) {
     for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
-      const [key, version] = [readKey[read]!, readVersion[read]!];
+      const key = readKey[read]!;
+      const version = readVersion[read]!;
       // A read of a list shows all previous appends.
       for (let seen = cumulative ? versionStart[key]! : version; seen >= 0 && seen <= version; seen++) {
         add({ kind: "wr", from: versionWriter[seen]!, to: txn, key, version: seen, next: seen, read });

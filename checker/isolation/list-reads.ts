@@ -123,7 +123,8 @@ const disagreement = (
 ): readonly [number, number] | null => {
   const byLength = [...branches].sort((a, b) => observed[a]! - observed[b]!);
   for (let i = 1; i < byLength.length; i++) {
-    const [short, long] = [byLength[i - 1]!, byLength[i]!];
+    const short = byLength[i - 1]!;
+    const long = byLength[i]!;
     if (agreedLength(lists[short]!, lists[long]!) < observed[short]!) return [short, long];
   }
   return null;

@@ -23,20 +23,25 @@ export function withMissedRows(history: TxnHistory): TxnHistory {
   if (history.predicates.size === 0) return history;
   const { txns, txnType, mopKind, mopKey, mopTarget, mopLength, predicates } = history;
   const candidates = findCandidates(history);
-  const [kinds, keys, targets, lengths] = [new Ints(), new Ints(), new Ints(), new Ints()];
+  const kinds = new Ints();
+  const keys = new Ints();
+  const targets = new Ints();
+  const lengths = new Ints();
   const add = (kind: number, key: number, target: number, length: number): void => {
     kinds.push(kind);
     keys.push(key);
     targets.push(target);
     lengths.push(length);
   };
-  const [mopStart, mopCount] = [new Int32Array(txns), new Int32Array(txns)];
+  const mopStart = new Int32Array(txns);
+  const mopCount = new Int32Array(txns);
   for (let txn = 0; txn < txns; txn++) {
     mopStart[txn] = kinds.length;
     const ownWrites = new Map<number, number>();
     const start = history.mopStart[txn]!;
     for (let mop = start; mop < start + history.mopCount[txn]!; mop++) {
-      const [key, at] = [mopKey[mop]!, kinds.length];
+      const key = mopKey[mop]!;
+      const at = kinds.length;
       add(mopKind[mop]!, key, mopTarget[mop]!, mopLength[mop]!);
       if (mopKind[mop] === WRITE) ownWrites.set(key, mopTarget[mop]!);
       if (txnType[txn] !== OK || !predicates.has(key)) continue;
@@ -79,7 +84,8 @@ export function checkRows(history: TxnHistory, findings: InferredAnomalies): voi
       if (!predicates.has(mopKey[step]!)) continue;
       const seen = new Set<number>();
       for (let mop = step + 1; mop <= step + mopLength[step]!; mop++) {
-        const [key, element] = [mopKey[mop]!, mopTarget[mop]!];
+        const key = mopKey[mop]!;
+        const element = mopTarget[mop]!;
         if (seen.has(key) || selectsVersion(history, mopKey[step]!, key, element) === (mopLength[mop] === MISSED))
           findings.add("wrong-row", { kind: "odd-element", txn, mop, element });
         seen.add(key);

@@ -143,7 +143,8 @@ function assignReads(
 /** Returns a function for the latest invocation of a write of a key that completed before an event; -1 if there is none. */
 function indexOverwrites(history: TxnHistory): (key: number, event: number) => number {
   const { txnType, txnBegun, txnCompleted, mopStart, mopCount, mopKind, mopKey } = history;
-  const [ends, begins] = [new Map<number, number[]>(), new Map<number, number[]>()];
+  const ends = new Map<number, number[]>();
+  const begins = new Map<number, number[]>();
   for (const txn of history.byCompletion()) {
     for (let mop = mopStart[txn]!; txnType[txn] === OK && mop < mopStart[txn]! + mopCount[txn]!; mop++) {
       if (mopKind[mop] === READ) continue;

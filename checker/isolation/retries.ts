@@ -32,7 +32,8 @@ export function findRetries(history: TxnHistory): Retries {
 }
 
 /** What one check costs, in steps: in any case, and for each micro-operation. */
-const [CHECK_STEPS, ITEM_STEPS] = [1e5, 200];
+const CHECK_STEPS = 1e5;
+const ITEM_STEPS = 200;
 
 /** `check` decides a history without retries. The levels that are not claimed stay undecided unless they hold. */
 export function checkRetries(
@@ -60,7 +61,8 @@ export function checkRetries(
       .sort((a, b) => a.length - b.length);
     const element = involved.find((one) => !fixed.has(one));
     if (element === undefined) return { verdict, reasons: involved };
-    const [first, reasons] = [orders.get(element)!, new Set<number>()];
+    const first = orders.get(element)!;
+    const reasons = new Set<number>();
     let found = { verdict, reasons: involved as readonly number[] };
     for (const order of permute(first)) {
       if (left < 0) return { verdict: { ...verdict, status: "unknown" }, reasons: [] };
@@ -120,7 +122,8 @@ function withDistinctElements(history: TxnHistory, orders: Retries): TxnHistory 
       return mopTarget[order[Math.min(before, order.length - 1)]!.mop]!;
     });
   };
-  const [lists, listKey] = [history.lists.map(rename), [...history.listKey]];
+  const lists = history.lists.map(rename);
+  const listKey = [...history.listKey];
   // A list ends with the reader's own appends, even if it lacks an earlier attempt of them.
   for (const txn of new Set([...orders.values()].flat().map((append) => append.txn))) {
     const own = new Map<number, number[]>();
@@ -128,7 +131,8 @@ function withDistinctElements(history: TxnHistory, orders: Retries): TxnHistory 
       if (mopKind[mop] !== READ) addTo(own, mopKey[mop]!, mop);
       const appends = own.get(mopKey[mop]!);
       if (mopKind[mop] !== READ || appends === undefined || mopLength[mop]! < appends.length) continue;
-      const [read, others] = [history.lists[mopTarget[mop]!]!, mopLength[mop]! - appends.length];
+      const read = history.lists[mopTarget[mop]!]!;
+      const others = mopLength[mop]! - appends.length;
       if (appends.some((append, i) => read[others + i] !== history.mopTarget[append])) continue;
       mopTarget[mop] =
         lists.push([...rename(read.slice(0, others)), ...appends.map((append) => mopTarget[append]!)]) - 1;

@@ -213,7 +213,8 @@ const requireCompleted = (committed: Committed, found: Requirements): void => {
   const required = new Int32Array(versionWriter.length);
   for (const txn of sortedBy(begun)) {
     for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
-      const [key, version] = [readKey[read]!, readVersion[read]!];
+      const key = readKey[read]!;
+      const version = readVersion[read]!;
       let count = completed[key]!;
       for (; count < versionStart[key + 1]! && ended[versionWriter[byKey[count]!]!]! < begun[txn]!; count++) {
         highest[key] = Math.max(highest[key]!, byKey[count]!);

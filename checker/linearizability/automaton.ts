@@ -45,10 +45,12 @@ export class RegisterAutomaton implements Automaton {
   /** `from` and `to` as in RegisterHistory. */
   constructor(from: ArrayLike<number>, to: ArrayLike<number>) {
     this.classOf = new Int32Array(from.length);
-    const [needs, leaves]: [number[], number[]] = [[], []];
+    const needs: number[] = [];
+    const leaves: number[] = [];
     const ids = new Map<number, number>();
     for (let i = 0; i < from.length; i++) {
-      const [a, b] = [from[i]!, to[i]!];
+      const a = from[i]!;
+      const b = to[i]!;
       // Encodes the pair as one number. There are far fewer than 2^26 values.
       const pair = (a + 1) * 0x4000000 + b + 1;
       let id = ids.get(pair);
@@ -187,7 +189,7 @@ export class ModelAutomaton<State> implements Automaton {
     // Small integers are the fastest keys.
     const key = this.#model.hash?.(state) ?? (isPrimitive(state) ? state : fingerprint >> 2);
     const latest = this.#latest.get(key) ?? NONE;
-    for (let [id, left] = [latest, COMPARED_MAX]; id !== NONE && left > 0; id = this.#earlier.buffer[id]!, left--) {
+    for (let id = latest, left = COMPARED_MAX; id !== NONE && left > 0; id = this.#earlier.buffer[id]!, left--) {
       if (this.#isEqual(this.#states[id]!, state)) return id;
     }
     this.#latest.set(key, this.#states.length);

@@ -17,7 +17,11 @@ import type { SearchInput } from "./levels.js";
 import { type Answer, NUMBERS_MAX, type Searcher } from "./search.js";
 
 /** The numbers of a node. */
-const [PARENT, OPERATION, STATE, HASH, WIDTH] = [0, 1, 2, 3, 4];
+const PARENT = 0;
+const OPERATION = 1;
+const STATE = 2;
+const HASH = 3;
+const WIDTH = 4;
 const ROOT = 0;
 const NONE = -1;
 /** One step is one node, or this many looks at an operation. */
@@ -71,7 +75,7 @@ export class Backtracking implements Searcher {
     }
     this.#owed = byEnd.sort((a, b) => end[a]! - end[b]!).length;
     let last = (this.#resume = 2 * n);
-    for (let [begun, ended] = [0, 0]; ended < byEnd.length; ) {
+    for (let begun = 0, ended = 0; ended < byEnd.length; ) {
       const event = begun === n || end[byEnd[ended]!]! < start[begun]! ? n + byEnd[ended++]! : begun++;
       this.#previous[event] = last;
       last = this.#next[last] = event;
@@ -90,7 +94,8 @@ export class Backtracking implements Searcher {
 
   /** The positions of the placed operations. If the answer is "valid", a linearization. */
   get order(): number[] {
-    const [nodes, order]: [Int32Array, number[]] = [this.#nodes.buffer, []];
+    const nodes: Int32Array = this.#nodes.buffer;
+    const order: number[] = [];
     for (let node = this.#node; node !== ROOT; node = nodes[node + PARENT]!) order.push(nodes[node + OPERATION]!);
     return order.reverse();
   }

@@ -127,7 +127,8 @@ function buildClusters({ from, to, start, end, valueCount }: RegisterNumbers, ke
     const made = to[i]!;
     const zone = zones[made === NONE ? from[i]! : made];
     if (zone === undefined) continue;
-    const [s, f] = [start[i]!, end[i]!];
+    const s = start[i]!;
+    const f = end[i]!;
     if (f < zone.begunBy) [zone.begunBy, zone.fAt] = [f, i];
     if (s > zone.lastsUntil) [zone.lastsUntil, zone.sAt] = [s, i];
   }

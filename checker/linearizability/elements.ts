@@ -49,7 +49,8 @@ export function collectElements(
     taken[element] = op;
   }
   const all = puts.flatMap((op, element): Element[] => {
-    const [putEnd, out] = [endOf(op), taken[element]];
+    const putEnd = endOf(op);
+    const out = taken[element];
     if (out === undefined && putEnd === Number.POSITIVE_INFINITY) return [];
     const [takeStart, takeEnd] = out === undefined ? NEVER : [out.invoked, endOf(out)];
     return [{ putStart: op.invoked, putEnd, takeStart, takeEnd }];
@@ -105,7 +106,8 @@ export interface Ranked {
 /** Whether no interval ended before one began whose `high` is less than its `low`. O(n log n). */
 export function isInOrder(intervals: readonly Ranked[]): boolean {
   const byEnd = intervals.toSorted((a, b) => a.end - b.end);
-  let [least, next] = [Number.NEGATIVE_INFINITY, 0];
+  let least = Number.NEGATIVE_INFINITY;
+  let next = 0;
   for (const { start, high } of intervals.toSorted((a, b) => a.start - b.start)) {
     for (; next < byEnd.length && byEnd[next]!.end < start; next++) least = Math.max(least, byEnd[next]!.low);
     if (high < least) return false;

@@ -81,7 +81,7 @@ export class TextAutomaton implements Automaton {
 
   #insert(goal: number): void {
     const text = this.#goals[goal]!;
-    for (let [state, at] = [0, 0]; at < text.length; at++) {
+    for (let state = 0, at = 0; at < text.length; at++) {
       let child = this.#findChild(state, text.charCodeAt(at));
       if (child === NO_NODE) {
         child = this.#addState(text.charCodeAt(at), at + 1, goal);

@@ -205,7 +205,9 @@ export class Levels {
 
 /** Maximum number of concurrent operations with a known outcome. */
 function countMaxOpen({ automaton, start, end }: SearchInput, byEnd: readonly number[]): number {
-  let [open, widest, ended] = [0, 0, 0];
+  let open = 0;
+  let widest = 0;
+  let ended = 0;
   for (let i = 0; i < automaton.classOf.length; i++) {
     if (end[i] === Number.POSITIVE_INFINITY) continue;
     for (; ended < byEnd.length && end[byEnd[ended]!]! < start[i]!; ended++) open--;

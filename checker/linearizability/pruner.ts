@@ -34,7 +34,8 @@ export class KvPruner implements Pruner {
   /** Operations of one key, in order of invocation. */
   constructor(operations: readonly Operation[]) {
     // For each text: the invocations of its puts, and the latest completion up to each of them.
-    const [starts, latestEnds] = [new Map<string, number[]>(), new Map<string, number[]>()];
+    const starts = new Map<string, number[]>();
+    const latestEnds = new Map<string, number[]>();
     for (const put of operations.filter(isPut)) {
       const text = textOf(put);
       addTo(starts, text, put.invoked);
@@ -55,7 +56,8 @@ export class KvPruner implements Pruner {
     const gets = operations.flatMap((_, i) => (this.#goals[i] === null ? [] : [i]));
     this.#starts = gets.map((i) => operations[i]?.invoked ?? 0);
     const firstFrom: number[] = Array.from(gets, () => -1);
-    let [first, earliest] = [-1, Number.POSITIVE_INFINITY];
+    let first = -1;
+    let earliest = Number.POSITIVE_INFINITY;
     for (let at = gets.length - 1; at >= 0; at--) {
       const op = operations[gets[at]!];
       if (op !== undefined && endOf(op) < earliest) [first, earliest] = [gets[at]!, endOf(op)];

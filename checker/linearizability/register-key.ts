@@ -97,7 +97,8 @@ function seenUntil(
   for (let changed = true; changed; ) {
     changed = false;
     for (const i of crashed) {
-      const [seen, made] = [from[i]!, to[i]!];
+      const seen = from[i]!;
+      const made = to[i]!;
       if (byValue[made]! <= byValue[seen]!) continue;
       byValue[seen] = byValue[made]!;
       changed = true;

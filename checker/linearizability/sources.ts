@@ -29,7 +29,8 @@ export class Sources {
       if (end[i] !== Number.POSITIVE_INFINITY) changes.push(i);
     }
     changes.sort((a, b) => end[a]! - end[b]!);
-    let [latest, latestAt] = [Number.NEGATIVE_INFINITY, NONE];
+    let latest = Number.NEGATIVE_INFINITY;
+    let latestAt = NONE;
     for (const i of changes) {
       if (start[i]! > latest) [latest, latestAt] = [start[i]!, i];
       this.#ends.push(end[i]!);
@@ -89,7 +90,8 @@ export class Sources {
    */
   impossible(): readonly number[] {
     const { from, start, end } = this.#history;
-    let [earliest, at] = [Number.POSITIVE_INFINITY, NONE];
+    let earliest = Number.POSITIVE_INFINITY;
+    let at = NONE;
     for (let i = 0; i < from.length; i++) {
       if (from[i] === NONE || end[i]! >= earliest || this.initialPossible(i)) continue;
       if (!this.#hasCandidate(i)) [earliest, at] = [end[i]!, i];
@@ -117,7 +119,8 @@ export class Sources {
   #nearest(position: number): readonly number[] {
     if (this.#history.from[position] === INIT) return [];
     const { start, end } = this.#history;
-    let [nearest, reached] = [NONE, Number.NEGATIVE_INFINITY];
+    let nearest = NONE;
+    let reached = Number.NEGATIVE_INFINITY;
     for (const i of this.settersOf(position)) {
       if (i === position) continue;
       if (start[i]! > end[position]!) {

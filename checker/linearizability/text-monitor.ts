@@ -40,7 +40,8 @@ export function checkText(operations: readonly Operation[]): "valid" | "declined
     }
     from[i] = value;
   }
-  const [start, end] = [Float64Array.from(operations, (op) => op.invoked), Float64Array.from(operations, endOf)];
+  const start = Float64Array.from(operations, (op) => op.invoked);
+  const end = Float64Array.from(operations, endOf);
   const answer = checkDistinct({ from, to, start, end, valueCount: operations.length + 1 });
   if (answer.kind !== "invalid") return answer.kind;
   return answer.positions.flatMap((i) => [operations[i]!, operations[readers[i]!] ?? []].flat());

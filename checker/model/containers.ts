@@ -86,7 +86,8 @@ export const maxPriorityQueueModel: Model<State> = createContainer(
 
 /** Numbers come first, by value; everything else is ordered by its canonical text. */
 function isLess(a: Json, b: Json): boolean {
-  const [first, second] = [toNumber(a), toNumber(b)];
+  const first = toNumber(a);
+  const second = toNumber(b);
   if (first !== null) return second === null || first < second;
   return second === null && canonical(a) < canonical(b);
 }

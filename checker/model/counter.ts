@@ -13,7 +13,10 @@ import { parseInteger } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
 
-const [ARGUMENT, NEW_COUNT, OLD_COUNT, ANY] = [1, 2, 4, 7];
+const ARGUMENT = 1;
+const NEW_COUNT = 2;
+const OLD_COUNT = 4;
+const ANY = 7;
 
 /** The count, and the bits of the conventions that are still possible once an update has returned a number. */
 export type CounterState = number | readonly [count: number, conventions: number];
@@ -33,7 +36,8 @@ export const createCounter = (initial: number): Model<CounterState> => ({
   step(state, op) {
     const [count, possible] = typeof state === "number" ? [state, ANY] : state;
     if (op.f === "read") return op.type !== "ok" || (op.result ?? 0) === count ? state : INCONSISTENT;
-    const [after, result] = [count + amountOf(op), numberIn(op.result)];
+    const after = count + amountOf(op);
+    const result = numberIn(op.result);
     if (!returnsNumber(op)) return possible === ANY ? after : [after, possible];
     const fitting =
       (op.result === op.value ? ARGUMENT : 0) | (result === after ? NEW_COUNT : 0) | (result === count ? OLD_COUNT : 0);

@@ -64,7 +64,8 @@ interface Piece {
  * then appends, in order. If there is no way, it finds those of its beginning.
  */
 export function indexPieces(operations: readonly Operation[]): (text: string) => readonly Piece[] {
-  const [puts, appends] = [new Map<string, Operation[]>(), new Map<string, Operation[]>()];
+  const puts = new Map<string, Operation[]>();
+  const appends = new Map<string, Operation[]>();
   for (const op of operations) if (!isGet(op)) addTo(isPut(op) ? puts : appends, textOf(op), op);
   const lengths = [...new Set([...puts.keys(), ...appends.keys()].map(({ length }) => length))];
   return (text) => {

@@ -84,7 +84,9 @@ export function defineModel(spec: ModelSpec<unknown> | NondeterministicModelSpec
       throw failure(member, op, error);
     }
   };
-  const [equal, hash, identity] = [spec.equal?.bind(spec), spec.hash?.bind(spec), spec.identity?.bind(spec)];
+  const equal = spec.equal?.bind(spec);
+  const hash = spec.hash?.bind(spec);
+  const identity = spec.identity?.bind(spec);
   return {
     name,
     init: spec.init,

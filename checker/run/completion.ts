@@ -127,9 +127,15 @@ const FEW_SUCCESSES = 50;
 function listMissing(history: History, record: RunRecord): Record<"atEnd" | "before", readonly string[]> {
   const columns = columnsOf(history);
   const { count, type, node, nodes, invoked } = columns;
-  const [isLoad, { reverted }] = [markLoad(history), record.trials.at(-1)!];
-  const [servedEver, served, failed] = [new Set<string>(), new Set<string>(), [] as Operation[]];
-  let [hasWrite, hasEarlierWrite, attempted, succeeded] = [false, false, 0, 0];
+  const isLoad = markLoad(history);
+  const { reverted } = record.trials.at(-1)!;
+  const servedEver = new Set<string>();
+  const served = new Set<string>();
+  const failed = [] as Operation[];
+  let hasWrite = false;
+  let hasEarlierWrite = false;
+  let attempted = 0;
+  let succeeded = 0;
   for (let row = 0; row < count; row++) {
     const isLate = invoked[row]! > reverted;
     attempted += isLoad[row]!;
@@ -188,7 +194,8 @@ function quoteError(failed: readonly Operation[]): string {
 /** A trial counts as tested if one of its faults took effect. */
 function describeCoverage(history: History, record: RunRecord): Coverage {
   const facts = summarizeFaults(history, []);
-  const [tested, idle]: [string[], Remark[]] = [[], []];
+  const tested: string[] = [];
+  const idle: Remark[] = [];
   for (const { name, from, to, cast } of record.trials) {
     if (cast?.isConfirmed === false) {
       idle.push({ what: name, why: "no leader was found, so it may have hit other nodes" });
@@ -245,8 +252,11 @@ function describeServed(history: History, { operations }: RunRecord): string {
 function describeReadBack(history: History, { finalFrom, operations }: RunRecord): string {
   const columns = columnsOf(history);
   const { count, type, f, names, key, invoked } = columns;
-  const [written, read] = [new Set<number>(), new Set<number>()];
-  let [writes, reads, hasRegisters] = [0, 0, true];
+  const written = new Set<number>();
+  const read = new Set<number>();
+  let writes = 0;
+  let reads = 0;
+  let hasRegisters = true;
   for (let row = 0; row < count; row++) {
     const name = names[f[row]!]!;
     if (type[row] !== OK) continue;

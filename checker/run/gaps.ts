@@ -25,11 +25,13 @@ export function findGaps(samples: Samples, rows: readonly number[], isOwn: (row:
     sortNumbers(
       waiting.filter((row) => isOwn(row) && (outcome[row] === SERVED) === isServed).map((row) => endMs[row]!),
     );
-  const [successes, failures] = [listEnds(true), listEnds(false)];
+  const successes = listEnds(true);
+  const failures = listEnds(false);
   const lastMs = waiting.reduce((ms, row) => Math.max(ms, endMs[row]!), 0);
   const gaps: Gap[] = [];
-  for (let [i, first] = [0, 0]; i <= successes.length; i++) {
-    const [previous, toMs] = [successes[i - 1] ?? -1, successes[i] ?? lastMs];
+  for (let i = 0, first = 0; i <= successes.length; i++) {
+    const previous = successes[i - 1] ?? -1;
+    const toMs = successes[i] ?? lastMs;
     while (first < waiting.length && endMs[waiting[first]!]! <= previous) first++;
     const fromMs = Math.max(previous, startMs[waiting[first] ?? -1] ?? toMs);
     const hasFailure = countAtMost(failures, toMs) > countAtMost(failures, previous);
@@ -82,7 +84,7 @@ export const lengthOf = ({ fromMs, toMs }: TimeRange): number => toMs - fromMs;
 /** The time that is in both lists, which are ascending and disjoint. */
 export function intersectRanges(a: readonly TimeRange[], b: readonly TimeRange[]): TimeRange[] {
   const common: TimeRange[] = [];
-  for (let [i, j] = [0, 0]; i < a.length && j < b.length; a[i]!.toMs < b[j]!.toMs ? i++ : j++) {
+  for (let i = 0, j = 0; i < a.length && j < b.length; a[i]!.toMs < b[j]!.toMs ? i++ : j++) {
     const range = { fromMs: Math.max(a[i]!.fromMs, b[j]!.fromMs), toMs: Math.min(a[i]!.toMs, b[j]!.toMs) };
     if (range.toMs > range.fromMs) common.push(range);
   }

@@ -36,7 +36,8 @@ export interface LatencyColumns {
 export function measureLatency(columns: LatencyColumns, rows: Iterable<number>): Latency | null {
   const { startMs, endMs, result, blocked } = columns;
   const values: number[] = [];
-  let [samples, shortestTimeout] = [0, Number.POSITIVE_INFINITY];
+  let samples = 0;
+  let shortestTimeout = Number.POSITIVE_INFINITY;
   for (const row of rows) {
     const ended = result[row]!;
     if (ended > TIMED_OUT) continue;

@@ -44,7 +44,8 @@ export const checkPerformance = (history: History): Verdict<PerformanceDetails> 
  */
 export const measurePerformance = memoize((history: History): PerformanceDetails => {
   const { span, rows } = classifyOperations(history);
-  const [read, write] = [selectOperations(history, "read"), selectOperations(history, "write")];
+  const read = selectOperations(history, "read");
+  const write = selectOperations(history, "write");
   return {
     span,
     read: read?.measureAll() ?? null,
@@ -129,7 +130,8 @@ class Selection {
     });
     this.#isOwn = (row) => isOwn[row] === 1;
     this.#trials = listTrials(history).map((trial) => {
-      const [from, to] = [countBelow(columns.invoked, trial.from), countBelow(columns.invoked, trial.stopped)];
+      const from = countBelow(columns.invoked, trial.from);
+      const to = countBelow(columns.invoked, trial.stopped);
       const all = Array.from({ length: to - from }, (_, i) => from + i);
       return { trial, rows: all.filter((row) => isOwn[row] === 1 || (samples.unsent?.[kind][row] ?? 0) > 0) };
     });

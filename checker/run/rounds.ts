@@ -93,7 +93,8 @@ const nodesOf = (history: History): string[] => {
 const findLastDisturbance = (history: History): Disturbance => {
   const { count, f, names, type, invoked, completed, invokedTime, completedTime } = columnsOf(history);
   let index = -1;
-  let [time, mainTime] = [0, 0];
+  let time = 0;
+  let mainTime = 0;
   const finalFrom = listTrials(history).at(-1)!.reverted;
   const at = (otherIndex: number, otherTime: number): void => {
     if (otherIndex < finalFrom) mainTime = Math.max(mainTime, otherTime);

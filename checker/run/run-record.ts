@@ -330,7 +330,8 @@ const parseRemarks = (value: Json = null): readonly Remark[] =>
 function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
   const starts = run.flatMap(({ f }, i) => (f === "trial" ? i : []));
   return (starts.length === 0 ? [-1] : starts).map((start, i) => {
-    const [begin, next] = [run[start], run[starts[i + 1] ?? run.length]];
+    const begin = run[start];
+    const next = run[starts[i + 1] ?? run.length];
     const own = run.slice(start + 1, starts[i + 1]);
     const stop = own.find(({ f }) => f === "read-back" || f === "final") ?? next;
     const end = own.find(({ f }) => f === "reverted") ?? stop;

@@ -30,10 +30,12 @@ export interface Samples extends LatencyColumns {
 export const classifyOperations = memoize((history: History): Samples => {
   const columns = columnsOf(history);
   const { count, completed, invokedTime, completedTime } = columns;
-  const [record, isLoad] = [readRunRecord(history), markLoad(history)];
+  const record = readRunRecord(history);
+  const isLoad = markLoad(history);
   const rows = { read: [] as number[], write: [] as number[] };
   const isWrite = new Uint8Array(count);
-  let [firstMs, lastMs] = [Number.POSITIVE_INFINITY, 0];
+  let firstMs = Number.POSITIVE_INFINITY;
+  let lastMs = 0;
   for (let row = 0; row < count; row++) {
     isWrite[row] = Number(effectsOfRow(columns, row, record?.operations).writes);
     if (isLoad[row] === 0) continue;

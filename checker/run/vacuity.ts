@@ -126,7 +126,9 @@ const countEffects = (
     const mayAnswer = signature?.answer !== "none" || (own === null && model !== undefined);
     return { ...effectsOfSignature(signature), mayAnswer };
   });
-  let [okReads, okWrites, both] = [0, 0, 0];
+  let okReads = 0;
+  let okWrites = 0;
+  let both = 0;
   for (let row = 0; row < type.length; row++) {
     if (type[row] !== OK) continue;
     const plain = (columns.transaction?.[row] ?? -1) === -1 ? byName[f[row]!]! : null;

@@ -40,7 +40,8 @@ function findMissesOf(register: Register): readonly Miss[] {
   for (const [at, read] of reads.entries()) {
     if (overwriter[at] === FRESH) fresh.set(read.node, at);
     if (missed[at] === FRESH) continue;
-    const [write, id] = [writes[missed[at]!]!, `${missed[at]} ${read.node}`];
+    const write = writes[missed[at]!]!;
+    const id = `${missed[at]} ${read.node}`;
     const first = misses.get(id) ?? {
       at,
       read,

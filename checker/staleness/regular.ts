@@ -34,7 +34,9 @@ const FIRST_MAX = 100;
 export const checkWeakRegister = (history: History, kind: WeakRegister): Verdict<RegularDetails> => {
   const registers = registersOf(history);
   const bad: Violation[] = [];
-  let [reads, overlapped, ambiguous] = [0, 0, 0];
+  let reads = 0;
+  let overlapped = 0;
+  let ambiguous = 0;
   for (const register of registers) {
     if (register.isForeign) {
       ambiguous += register.reads.length;

@@ -131,7 +131,9 @@ const computeExpectedRanges = (adds: readonly Operation[], reads: readonly Opera
 /** `reads`: in order of invocation. A read that is out of its own bounds says nothing about later ones. */
 const raiseToEarlierReads = (reads: readonly CounterRead[]): readonly CounterRead[] => {
   const byEnd = reads.filter((read) => !isError(read)).sort((a, b) => a.completed - b.completed);
-  let [next, highest, after] = [0, 0, -1];
+  let next = 0;
+  let highest = 0;
+  let after = -1;
   return reads.map((read) => {
     for (; next < byEnd.length && byEnd[next]!.completed < read.invoked; next++) {
       const { value, invoked } = byEnd[next]!;

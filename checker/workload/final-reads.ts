@@ -136,9 +136,11 @@ function canExplain(pending: readonly Operation[], [first, second]: Pair, isSame
   const isUnchanged = (element: Json): boolean => !changes.some((change) => sameJson(change, element));
   const mayBecome = (a: Json, b: Json): boolean => {
     if (changes.length === 0) return isSame(a, b);
-    const [listA, listB] = [a ?? [], b ?? []];
+    const listA = a ?? [];
+    const listB = b ?? [];
     if (isArray(listA) && isArray(listB)) return isSame(listA.filter(isUnchanged), listB.filter(isUnchanged));
-    const [sumA, sumB] = [a ?? 0, b ?? 0];
+    const sumA = a ?? 0;
+    const sumB = b ?? 0;
     if (typeof sumA === "number" && typeof sumB === "number" && changes.every((change) => typeof change === "number"))
       return Math.abs(sumA - sumB) <= changes.reduce((total, change) => total + Math.abs(change), 0);
     return true;

@@ -96,7 +96,8 @@ function toQueueOperation(op: Operation, empty: Operation | null): Operation | [
   if (op.f === "enqueue") return op;
   if (op.invoked === empty?.invoked) return copyOperation(op, { f: "dequeue" });
   if (op.f !== "complete" || op.type === "fail") return [];
-  const [completed, completedTime] = [op.completed ?? op.invoked, op.completedTime ?? op.invokedTime];
+  const completed = op.completed ?? op.invoked;
+  const completedTime = op.completedTime ?? op.invokedTime;
   return copyOperation(op, { f: "dequeue", type: "ok", result: fieldsOf(op)["job"] ?? null, completed, completedTime });
 }
 
@@ -107,7 +108,8 @@ function findFinalEmpty({ operations, faults }: History): Operation | null {
     (last, op) => (isEmpty(op) ? last : Math.max(last, op.completed ?? Infinity)),
     faults.at(-1)?.index ?? -1,
   );
-  let [emptyMs, previous]: [number, Operation | null] = [0, null];
+  let emptyMs = 0;
+  let previous: Operation | null = null;
   for (const op of operations.filter(({ invoked }) => invoked > busyUntil)) {
     // The library that returns a job may run inside kvtest, so the time in which that stood still does not count.
     emptyMs += Math.min(2 * DRAIN_INTERVAL_MS, (op.invokedTime - (previous ?? op).invokedTime) / 1e6);

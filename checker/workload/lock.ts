@@ -94,7 +94,8 @@ const identify = ({ key, value }: Operation): string =>
 
 /** The holders of each lock, in the order of their grants. One whose lease was renewed after it had run out counts twice. */
 function listHolders({ operations, faults }: History): readonly (readonly Holder[])[] {
-  const [byOwner, byLock] = [new Map<string, Operation[]>(), new Map<string, Operation[]>()];
+  const byOwner = new Map<string, Operation[]>();
+  const byLock = new Map<string, Operation[]>();
   for (const op of operations) {
     if (["renew", "check-lock", "release"].includes(op.f)) addTo(byOwner, identify(op), op);
     if (op.type === "ok" && (op.f === "acquire" || op.f === "renew")) addTo(byLock, op.key ?? "", op);

@@ -42,7 +42,8 @@ const forkOf = (a: GroupRead, b: GroupRead): Finding | null => {
   const onlyA = a.seen.find((write, i) => write !== null && b.seen[i] === null);
   const onlyB = b.seen.find((write, i) => write !== null && a.seen[i] === null);
   if (onlyA === undefined || onlyA === null || onlyB === undefined || onlyB === null) return null;
-  const [keyA, keyB] = [JSON.stringify(onlyA.key), JSON.stringify(onlyB.key)];
+  const keyA = JSON.stringify(onlyA.key);
+  const keyB = JSON.stringify(onlyB.key);
   const because = `client ${clientOf(a.op)} saw the write of ${keyA} but not that of ${keyB} (#${a.op.invoked}), client ${clientOf(b.op)} the reverse (#${b.op.invoked})`;
   return { kind: "fork", because, proof: [a.op, b.op, onlyA.op, onlyB.op] };
 };

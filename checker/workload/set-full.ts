@@ -220,7 +220,10 @@ const detailsOf = (lives: readonly ElementTimeline[], reads: number): SetFullDet
     lives.filter(({ fate }) => fates.includes(fate));
   const list = (some: readonly ElementTimeline[]): readonly Json[] =>
     some.slice(0, SAMPLES_MAX).map(({ element }) => element.value);
-  const [stable, lost, stale, neverRead] = [of("stable", "stale"), of("lost"), of("stale"), of("never-read")];
+  const stable = of("stable", "stale");
+  const lost = of("lost");
+  const stale = of("stale");
+  const neverRead = of("never-read");
   const duplicated = lives.filter(({ twice }) => twice !== null);
   const phantoms = lives.filter(({ phantom }) => phantom !== null);
   return {

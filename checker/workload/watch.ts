@@ -166,7 +166,8 @@ interface Link {
 
 /** Joins the subscriptions to chains of consecutive writes, and tries to put the chains in order. */
 function findDisorder(subscriptions: readonly Subscription[], acknowledged: readonly Write[]): readonly Finding[] {
-  const [outgoing, incoming] = [new Map<Write, Link>(), new Map<Write, Link>()];
+  const outgoing = new Map<Write, Link>();
+  const incoming = new Map<Write, Link>();
   const forks: Finding[] = [];
   const inversions: Finding[] = [];
   for (const { subscriber, received } of subscriptions) {

@@ -38,7 +38,8 @@ async function changeMembers(
   change: "remove" | "add",
 ): Promise<InjectionResult> {
   const { system } = context;
-  const [remove, add] = [system.remove?.bind(system), system.add?.bind(system)];
+  const remove = system.remove?.bind(system);
+  const add = system.add?.bind(system);
   if (remove === undefined || add === undefined) return unsupported("the system cannot change its members");
   const resolved = await context.resolveNodes(who);
   if ("why" in resolved) return unsupported(resolved.why);

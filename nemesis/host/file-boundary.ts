@@ -87,7 +87,8 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
   const { layers, cwd, user, isVolatile = false } = boundary;
   fs.mkdirSync(boundary.folder, { recursive: true });
   const folder = fs.realpathSync(boundary.folder);
-  const [files, root] = [join(folder, "files"), join(folder, "root")];
+  const files = join(folder, "files");
+  const root = join(folder, "root");
   const owner = user === "changed" ? USER_ID : undefined;
   for (const path of ["files", "root", "work/table"]) createFolder(folder, `/${path}`, owner);
   // It may have copies of private files.

@@ -270,7 +270,8 @@ class Layout {
   }
 
   formatRoutes(node: NodeName): readonly string[] {
-    const [host, device] = [this.hostOf(node), this.deviceOf(node, CLIENTS)];
+    const host = this.hostOf(node);
+    const device = this.deviceOf(node, CLIENTS);
     return [
       "link set lo up",
       `addr add ${host}/24 dev ${device}`,

@@ -21,7 +21,8 @@ export function restrictFault(fault: Fault, names: Names): Fault | null {
   }
   if ("links" in fault) {
     const links = fault.links.flatMap(({ from, to }) => {
-      const [a, b] = [rename([from], names)[0], rename([to], names)[0]];
+      const a = rename([from], names)[0];
+      const b = rename([to], names)[0];
       return a === undefined || b === undefined ? [] : [{ from: a, to: b }];
     });
     return links.length === 0 ? null : { ...fault, links };

@@ -151,7 +151,8 @@ class ScriptReader {
       this.report(line, `"${text}": expected at TIME FAULT, such as "at 2s kill leader for 1s"`);
       return;
     }
-    const [atMs, forMs] = [this.#time(when, line), lasting === undefined ? null : this.#time(lasting, line)];
+    const atMs = this.#time(when, line);
+    const forMs = lasting === undefined ? null : this.#time(lasting, line);
     if (atMs === null || (lasting !== undefined && forMs === null)) return;
     if (ENDS.has(verb)) {
       if (forMs !== null) this.report(line, `"${verb}" takes no duration`);

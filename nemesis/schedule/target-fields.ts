@@ -82,7 +82,8 @@ export function parseLinks(subject: string, options: StatementOptions): { readon
         ? listLinks(options.nodes, options.nodes)
         : [...listLinks(names, options.nodes), ...listLinks(options.nodes, names)];
     }
-    const [left, right] = [parseNames(arrow[1] ?? "", options), parseNames(arrow[3] ?? "", options)];
+    const left = parseNames(arrow[1] ?? "", options);
+    const right = parseNames(arrow[3] ?? "", options);
     return arrow[2] === "<>" ? [...listLinks(left, right), ...listLinks(right, left)] : listLinks(left, right);
   });
   if (links.length === 0) throw new StatementError(`"${subject}" names no link`);

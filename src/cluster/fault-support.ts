@@ -53,7 +53,8 @@ const NETWORKS: { readonly [kind in NetworkKind]: PartSupport } = {
 
 /** Of nodes that kvtest starts. */
 export function describeProcessSupport(options: ProcessSupportOptions): FaultSupport {
-  const [network, hardware] = [NETWORKS[options.network], describeHardware(options)];
+  const network = NETWORKS[options.network];
+  const hardware = describeHardware(options);
   const kinds = new Set([...RESTARTS, "pause", "starve", ...network.kinds, ...hardware.kinds, ...options.more]);
   return {
     ...network,

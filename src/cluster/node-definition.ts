@@ -21,7 +21,8 @@ export function resolveNode(database: ClusterDefinition, name: string): NodeDefi
 
 /** `own` has precedence. Variables and files are merged by name. */
 export function mergeNodes(common: NodeDefinition, own: NodeDefinition): NodeDefinition {
-  const [below, above] = [common.start, own.start];
+  const below = common.start;
+  const above = own.start;
   const start =
     typeof below === "object" && typeof above === "object"
       ? {
@@ -116,7 +117,8 @@ export function fillLaunchTemplate(
   const isReplica = ({ name }: Peer): boolean => (resolveNode(database, name).role ?? "replica") === "replica";
   const list = (nodes: readonly Peer[]): readonly string[] =>
     nodes.filter(isReplica).flatMap((one) => [peer].flat().map((text) => fill(text, describe(one))));
-  const [peers, nodes] = [list(node.peers), list(all)];
+  const peers = list(node.peers);
+  const nodes = list(all);
   const values: Values = {
     ...describe(node),
     data: node.dataDir,

@@ -99,7 +99,8 @@ async function saveLog(agent: HostAgent, node: string, file: string): Promise<vo
 async function measureClock(agent: HostAgent): Promise<RemoteHost["clock"]> {
   let best = { offsetMs: 0, errorMs: Number.POSITIVE_INFINITY };
   for (let i = 0; i < CLOCK_SAMPLES; i++) {
-    const [wallMs, startMs] = [Date.now(), performance.now()];
+    const wallMs = Date.now();
+    const startMs = performance.now();
     const remoteMs = await agent.now();
     const errorMs = (performance.now() - startMs) / 2;
     if (errorMs < best.errorMs) best = { offsetMs: remoteMs - wallMs - errorMs, errorMs };

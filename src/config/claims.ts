@@ -86,7 +86,8 @@ function isPromised(
   isolation: string | null,
 ): boolean {
   if (isolation === null) return false;
-  const [promised, required] = [levelNamed(isolation), levelNamed(requiredIsolation)];
+  const promised = levelNamed(isolation);
+  const required = levelNamed(requiredIsolation);
   return (
     checker === "isolation" ||
     (promised.kind === "level" && required.kind === "level" && implies(promised.level, required.level))

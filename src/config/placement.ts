@@ -69,7 +69,8 @@ export function readPlacement(options: GivenOptions, problems: string[]): Placem
 export function readDatabaseSettings({ name: database }: Database, options: GivenOptions, problems: string[]): Given {
   const settings = new Map(Object.entries(splitSettings(options).database));
   for (const name of Object.keys(REFERENCE_OPTIONS).filter((one) => options[one] !== undefined)) {
-    const [written, value] = [toKebabCase(name), options[name]];
+    const written = toKebabCase(name);
+    const value = options[name];
     const other = settings.get(written) ?? settings.get(name) ?? value;
     if (formatValue(other) !== formatValue(value))
       problems.push(

@@ -108,7 +108,8 @@ export const hideSecrets = (text: string): string => hideByPattern(hideValues(te
 export function hideInCommand(command: string): string {
   let previous = "";
   return command.replace(/(?:[^\s'\\]|'[^']*'|\\.)+/g, (quoted) => {
-    const [flag, word] = [previous, quoted.replace(/'([^']*)'|\\(.)/g, "$1$2")];
+    const flag = previous;
+    const word = quoted.replace(/'([^']*)'|\\(.)/g, "$1$2");
     previous = word;
     // A database may be its own password.
     const known =

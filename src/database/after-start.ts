@@ -102,6 +102,7 @@ async function send(
   const reply = await new Promise<IncomingMessage>((onReply, onError) => {
     request({ host, port, method, path, headers, signal, agent: false }, onReply).on("error", onError).end(body);
   });
-  const [{ statusCode = 0 }, said] = [reply, await text(reply)];
+  const { statusCode = 0 } = reply;
+  const said = await text(reply);
   return statusCode < 300 ? null : `${method} ${path}: ${statusCode} ${said}`;
 }

@@ -112,7 +112,8 @@ export function expandDefinition(
   );
   // Other variables may be secrets with unusual names.
   const numbers = Object.entries(variables).filter(([, text]) => /^(?:-?[\d.]{1,5}|true|false)$/.test(text));
-  const [routers, replicas] = [listNodes(definition, "router"), listNodes(definition, "replica")];
+  const routers = listNodes(definition, "router");
+  const replicas = listNodes(definition, "replica");
   const value: DatabaseDefinition = {
     ...(routers.length > 0 && { clientNodes: routers }),
     // In a schedule of faults the word means the current leader.

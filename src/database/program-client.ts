@@ -73,7 +73,8 @@ export class ClientProcesses {
 
   constructor(name: string) {
     const { pause, state, processes } = createProcessTarget(name, async () => {
-      const [all, own] = [await listProcesses(), new Set([...this.running].flatMap(({ pid }) => pid ?? []))];
+      const all = await listProcesses();
+      const own = new Set([...this.running].flatMap(({ pid }) => pid ?? []));
       addDescendants(own, all);
       return all.filter(({ pid }) => own.has(pid));
     });

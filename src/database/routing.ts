@@ -96,7 +96,8 @@ function createLeaderCheck(
       warn("every node accepts writes, so all get the reads of the leader; `leader` in the definition names it");
   };
   if (allAccept) void warnIfAllLead();
-  const [leading, hasLed] = [new Set<string>(), new Set<string>()];
+  const leading = new Set<string>();
+  const hasLed = new Set<string>();
   let followersAnswer = false;
   return async (node) => {
     if (hasLed.has(node) && !followersAnswer) return true;

@@ -65,7 +65,8 @@ export function decodeValues<Client extends DatabaseClient>(values: WrittenValue
       for (const [f, key, value] of steps) if (f !== "scan") values.add(key, value);
       return mapList(await client.transact!(steps, options), (result, i) => {
         if (!isArray(result) || result.length !== 3) return result;
-        const [restore, found] = [(one: Json) => values.restore(String(steps[i]?.[1]), one), result[2]!];
+        const restore = (one: Json) => values.restore(String(steps[i]?.[1]), one);
+        const found = result[2]!;
         let restored: Json;
         if (result[0] === "scan") restored = restoreAll(found);
         else if (isArray(found)) restored = found.map(restore);

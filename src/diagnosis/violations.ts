@@ -137,7 +137,8 @@ function place(occurrence: Occurrence, context: Context): Placed {
 }
 
 function markDamagedKeys({ history, details }: Context): (occurrence: Occurrence) => boolean {
-  const [used = [], damaged = []] = [readRunRecord(history)?.shapes, details.intact?.shapes];
+  const used = readRunRecord(history)?.shapes ?? [];
+  const damaged = details.intact?.shapes ?? [];
   return ({ key }) => key !== null && damaged.includes(findShape(key, used) ?? "");
 }
 
@@ -455,7 +456,8 @@ export const proofOf = ({ violation: { key, delivery }, picture }: IllustratedVi
   const operations = picture.transactions.flatMap((txn): readonly ShownOperation[] => {
     const { invoked, completed, invokedTime, completedTime, process, type, value } = txn;
     // Some histories contain only the completions of transactions.
-    const [start, event] = [invokedTime ?? completedTime, invoked ?? completed];
+    const start = invokedTime ?? completedTime;
+    const event = invoked ?? completed;
     if (start === null || event === null) return [];
     return [
       { invoked: event, completed, start, end: completedTime, process, node: null, type, f: "txn", key: null, value },

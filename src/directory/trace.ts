@@ -74,7 +74,7 @@ export class ActivityRecorder {
       const lines: TraceLine[] = [];
       // After an omission, the position of a line does not tell its time.
       const length = content.includes(OMISSION) ? content.indexOf(OMISSION) : content.length;
-      for (let [from, line, at] = [0, 1, 0]; from < length; line++) {
+      for (let from = 0, line = 1, at = 0; from < length; line++) {
         const found = content.indexOf("\n", from);
         const end = found < 0 ? content.length : found;
         while (at < sizes.length && sizes[at]!.bytes < end) at++;

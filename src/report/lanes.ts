@@ -34,7 +34,8 @@ export function describeLanes(history: History, nodes: readonly string[], end: n
       return { node, state: "leader", from: toSeconds(fromTime), to: toSeconds(toTime), source };
     }),
     ...collectFaults(history).flatMap((fault) => {
-      const [from, to] = [toSeconds(fault.begin.time), toSeconds(fault.end?.time)];
+      const from = toSeconds(fault.begin.time);
+      const to = toSeconds(fault.end?.time);
       const source = `${fault.kind} ${fault.id}`;
       return listStates(fault, nodes).map(([node, state]) => ({ node, state, from, to, source }));
     }),

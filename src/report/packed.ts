@@ -142,7 +142,10 @@ export const unpackOperations = (packed: PackedOperations): OperationColumns => 
     at += length;
   }
   const of = (name: ColumnName): Uint32Array => found.get(name) ?? new Uint32Array(size);
-  const [invoked, completed, start, end] = [of("invoked"), of("completed"), of("start"), of("duration")];
+  const invoked = of("invoked");
+  const completed = of("completed");
+  const start = of("start");
+  const end = of("duration");
   for (let i = 0; i < size; i++) {
     invoked[i] = (invoked[i] ?? 0) + (i === 0 ? 0 : (invoked[i - 1] ?? 0));
     start[i] = unzigzag(start[i] ?? 0) + (i === 0 ? 0 : (start[i - 1] ?? 0));

@@ -105,13 +105,17 @@ const drawPath = (
   const starts = Array.from({ length: slots }, (_, i) => left + gap * (i + 0.6) + bars * i);
   const [x0, x1, x2] = source === null ? [left, starts[0]!, starts[1]!] : [starts[0]!, starts[1]!, starts[2]!];
   const confirmed = x1 + bars;
-  const [oldValue, newValue] = [show(violation.observed?.value ?? null), show(violation.missed?.value ?? null)];
+  const oldValue = show(violation.observed?.value ?? null);
+  const newValue = show(violation.missed?.value ?? null);
   const { delivery } = violation;
   const fault = faults.find(({ id }) => id === delivery?.fault?.id);
   const name = (value: string): string => (small ? value : `${truncate(violation.key ?? "", 12)} = ${value}`);
   const strip = (from: number, to: number, y: number, words: string, kind = ""): Html =>
     html`<rect x="${px(from)}" y="${y}" width="${px(to - from - 1)}" height="20" class="strip ${kind}"/>${text(from + 7, y + 14.5, fit(words, to - from - 8), kind === "" ? "" : "red")}`;
-  const [top, writer, reader, bottom] = [19, 62, 116, 160];
+  const top = 19;
+  const writer = 62;
+  const reader = 116;
+  const bottom = 160;
   const middle = (writer + 20 + reader) / 2;
   const cut = fault === undefined ? 0 : cutStart(fault, { source, write, left, x0, x1, bars });
   const held = confirmed - 8;
@@ -344,10 +348,8 @@ const drawTransactions = (
   );
   const cells = new Map<string, { readonly x: number; readonly y: number }>();
   const boxes = transactions.map((txn, i) => {
-    const [x, end] = [
-      Math.max(left + 1, at(txn.invoked ?? -1)),
-      Math.min(width - 1, at(txn.completed ?? Number.MAX_SAFE_INTEGER)),
-    ];
+    const x = Math.max(left + 1, at(txn.invoked ?? -1));
+    const end = Math.min(width - 1, at(txn.completed ?? Number.MAX_SAFE_INTEGER));
     const y = top + i * row;
     const involved = edges.flatMap(({ from, to, fromMop, toMop }) => [
       ...(from === txn.name && fromMop !== null ? [fromMop] : []),
@@ -375,10 +377,8 @@ const drawTransactions = (
     )}</g>${small ? label(Math.min(x, width - 110), y - 9, `${txn.name}, client ${txn.process}`, "dim") : [text(left - 8, y + 18, txn.name, "", "end"), text(left - 8, y + 34, `client ${txn.process}`, "dim", "end")]}`;
   });
   const arrows = edges.flatMap(({ from, to, fromMop, toMop, kind, key, nextValue }, i) => {
-    const [a, b] = [
-      transactions.findIndex(({ name }) => name === from),
-      transactions.findIndex(({ name }) => name === to),
-    ];
+    const a = transactions.findIndex(({ name }) => name === from);
+    const b = transactions.findIndex(({ name }) => name === to);
     if (a === -1 || b === -1 || a === b) return [];
     const down = b > a;
     const edge = (index: number, mop: number | null, isStart: boolean): { readonly x: number; readonly y: number } => {
@@ -389,7 +389,8 @@ const drawTransactions = (
       const event = isStart ? (txn.completed ?? Number.MAX_SAFE_INTEGER) : (txn.invoked ?? -1);
       return { x: Math.min(width - 8, Math.max(left + 8, at(event))), y };
     };
-    const [start, end] = [edge(a, fromMop, true), edge(b, toMop, false)];
+    const start = edge(a, fromMop, true);
+    const end = edge(b, toMop, false);
     // Both orders of two writes are drawn if each leads to a contradiction. Neither is a fact.
     const isAssumed = edges.some(
       (other) => kind === "ww" && other.kind === kind && other.from === to && other.to === from && other.key === key,
@@ -470,7 +471,8 @@ const drawReplicas = ({ replicas }: Extract<Picture, { readonly kind: "replicas"
   return {
     height: Math.ceil(replicas.length / columns) * 64,
     content: replicas.map(({ node, value, differs }, i) => {
-      const [x, y] = [(i % columns) * cell, Math.floor(i / columns) * 64];
+      const x = (i % columns) * cell;
+      const y = Math.floor(i / columns) * 64;
       return html`<g class="replica${differs ? " differs" : ""}" data-node="${node}">${text(x + 1, y + 14, truncate(node, 20), "dim")}<rect x="${px(x + 1)}" y="${y + 20}" width="${px(cell - 10)}" height="32" rx="4"/>${text(x + 11, y + 40.5, fit(value, cell - 34), differs ? "red" : "")}</g>`;
     }),
   };
@@ -492,7 +494,8 @@ export const drawFaults = ({ faults, nodes }: Pick<Payload, "faults" | "nodes">,
     return [x + 48 + Math.cos(angle) * 36, y + 50 + Math.sin(angle) * 36];
   };
   const drawn = shown.map((fault, i) => {
-    const [x, y] = [(i % columns) * cell, Math.floor(i / columns) * 104];
+    const x = (i % columns) * cell;
+    const y = Math.floor(i / columns) * 104;
     const links = nodes.flatMap((a, j) => nodes.slice(j + 1).map((b) => [a, b] as const));
     const isCut = (a: string, b: string): boolean =>
       fault.cut.some(([c, d]) => (a === c && b === d) || (a === d && b === c));
@@ -504,7 +507,8 @@ export const drawFaults = ({ faults, nodes }: Pick<Payload, "faults" | "nodes">,
       fault.isEffective === false ? "had no effect" : formatCount(fault.operations, "operation"),
     ];
     return html`<g class="tested" data-fault="${fault.id}">${links.map(([a, b]) => {
-      const [[x1, y1], [x2, y2]] = [place(a, x, y), place(b, x, y)];
+      const [x1, y1] = place(a, x, y);
+      const [x2, y2] = place(b, x, y);
       return html`<path d="M${px(x1)} ${px(y1)}L${px(x2)} ${px(y2)}" class="wire${isCut(a, b) ? " cut" : ""}"/>`;
     })}${nodes.map((name) => {
       const [cx, cy] = place(name, x, y);

@@ -12,7 +12,8 @@ interface Seconds {
 /** The part of a range that the figures cover, and its width in px. Null if there is none. */
 export function clipToSpan<View extends Seconds>(view: View, width: number, span: TimeRange | null) {
   if (span === null) return null;
-  const [from, to] = [Math.max(view.from, span.fromMs / 1000), Math.min(view.to, span.toMs / 1000)];
+  const from = Math.max(view.from, span.fromMs / 1000);
+  const to = Math.min(view.to, span.toMs / 1000);
   return from < to ? { view: { ...view, from, to }, width: (width * (to - from)) / (view.to - view.from) } : null;
 }
 
@@ -29,7 +30,8 @@ export function listFaultBands(
   return faults
     .toSorted((a, b) => a.from - b.from)
     .map(({ id, kind, from, to }) => {
-      const [name, start] = [escapeInvisible(`${kind} ${id}`), Math.max(from, view.from)];
+      const name = escapeInvisible(`${kind} ${id}`);
+      const start = Math.max(from, view.from);
       const namedAt = Math.max(start, free);
       const nameEnd = namedAt + LETTER_PX * name.length * pixel;
       const isNamed = nameEnd < to;

@@ -72,7 +72,8 @@ export const lock = defineWorkload("lock", {
 });
 
 /** With renewal, one lock is held for many leases, and the other changes hands all the time. */
-const [KEPT, BUSY] = ["lock0", "lock1"];
+const KEPT = "lock0";
+const BUSY = "lock1";
 
 /**
  * By thread: the locks that it asks for, and its longest rest in leases. So a fault of the first client hits a holder, one of the

@@ -58,7 +58,8 @@ function drawStep(tables: Table[], random: Random): MicroOp {
   const keyOf = (row: number): string => `t${id}r${row}`;
   const kind = random("f");
   if (kind < 0.5) {
-    const [from, to] = [uniformIndex(random("from"), ROWS / 2), ROWS - uniformIndex(random("to"), ROWS / 2)];
+    const from = uniformIndex(random("from"), ROWS / 2);
+    const to = ROWS - uniformIndex(random("to"), ROWS / 2);
     return ["scan", keyOf(from), keyOf(to)];
   }
   if (kind < 0.6 && inserted.length >= ROWS / 2) {

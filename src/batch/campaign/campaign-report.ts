@@ -194,7 +194,9 @@ function reportTest(
 ): TestReport {
   const byCampaign = campaigns.map((campaign) => blocksOf(campaign, test.name));
   const blocks = byCampaign.at(-1) ?? [];
-  const [invalid, valid, costMs] = [sumOf(blocks, "invalid"), sumOf(blocks, "valid"), sumOf(blocks, "costMs")];
+  const invalid = sumOf(blocks, "invalid");
+  const valid = sumOf(blocks, "valid");
+  const costMs = sumOf(blocks, "costMs");
   const judged = invalid + valid;
   const latest = campaigns.at(-1);
   const index = latest?.header.tests.findIndex(({ name }) => name === test.name);

@@ -241,7 +241,8 @@ class ShardRun {
     for (const progress of this.#progress) this.#writeBlock(progress);
     if (failFast && this.#hasViolation) return true;
     if (signal.aborted || this.#neverStarts) return false;
-    const [findings, untilMs] = [this.#listUnrepeated(), this.#spentMs + REPEAT_SHARE * (budget.forMs ?? Infinity)];
+    const findings = this.#listUnrepeated();
+    const untilMs = this.#spentMs + REPEAT_SHARE * (budget.forMs ?? Infinity);
     await runSideBySide(jobs, async () => {
       for (let next = findings.shift(); next !== undefined; next = findings.shift()) {
         // Those that wait get their part of the time.
@@ -329,7 +330,8 @@ class ShardRun {
       if (ended !== null) this.#removeFolder(ended);
       return null;
     };
-    let [runs, best] = [0, null as { runs: number; recurred: number; test: PlannedTest; ended: Ended } | null];
+    let runs = 0;
+    let best = null as { runs: number; recurred: number; test: PlannedTest; ended: Ended } | null;
     const reproduces = async (one: PlannedTest): Promise<boolean> => {
       const shown: { test: PlannedTest; ended: Ended }[] = [];
       let tries = 0;

@@ -95,7 +95,8 @@ function listChangedFiles(): readonly string[] {
 }
 
 function listFiles(root: string): readonly string[] {
-  const [folders, files]: [string[], string[]] = [[root], []];
+  const folders: string[] = [root];
+  const files: string[] = [];
   for (const folder of folders)
     for (const entry of attempt(() => readdirSync(folder, { withFileTypes: true })) ?? []) {
       if (entry.isFile()) files.push(join(folder, entry.name));

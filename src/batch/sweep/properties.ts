@@ -104,7 +104,8 @@ const sum = (values: readonly number[]): number => values.reduce((total, value) 
 
 function collectStaleReads(runs: readonly MeasuredRun[], isExpected: boolean): Evidence {
   const all = runs.flatMap(({ stale }) => stale ?? []);
-  const [reads, count] = [sum(all.map((one) => one.reads)), sum(all.map((one) => one.count))];
+  const reads = sum(all.map((one) => one.reads));
+  const count = sum(all.map((one) => one.count));
   const inversions = sum(all.map((one) => one.inversions));
   const maxMs = Math.max(0, ...all.map((one) => one.maxMs ?? 0));
   let detail = "";

@@ -191,7 +191,8 @@ function listNames(settings: readonly SettingSummary[]): string {
 /** A setting whose clients are busy sends less, which flatters its latency. */
 function describeUnequalLoad(settings: readonly SettingSummary[]): readonly string[] {
   const sentBy = ({ read, write }: SettingSummary): number => Math.min(read.sent ?? 1, write.sent ?? 1);
-  const [least, most] = [keepLeast(settings, sentBy)[0], keepLeast(settings, (one) => -sentBy(one))[0]];
+  const least = keepLeast(settings, sentBy)[0];
+  const most = keepLeast(settings, (one) => -sentBy(one))[0];
   if (least === undefined || most === undefined || UNEQUAL_LOAD * sentBy(least) >= sentBy(most)) return [];
   return [
     `The settings did not get the same load: even without faults, the clients could send only ${formatPercent(sentBy(least))} of it with ${least.name}, ` +

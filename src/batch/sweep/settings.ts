@@ -136,7 +136,9 @@ export function parseValues(
       all.push(value.replaceAll("+", ","));
       continue;
     }
-    const [from, to, step] = [Number(match[1]), Number(match[2]), Number(match[3] ?? 1)];
+    const from = Number(match[1]);
+    const to = Number(match[2]);
+    const step = Number(match[3] ?? 1);
     if (from > to || step === 0)
       return { problem: `invalid range: "${value}" (expected ascending numbers and a step of at least 1)` };
     if ((to - from) / step > SETTINGS_MAX)

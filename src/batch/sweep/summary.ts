@@ -125,10 +125,12 @@ export function summarizeSweep(
   );
   const trials = compareTrials(groups.map(runsOf));
   const settings = groups.map((group, i): SettingSummary => {
-    const [own, setting] = [runsOf(group), select(group[0]!, keys)];
+    const own = runsOf(group);
+    const setting = select(group[0]!, keys);
     const { meanings = {}, assumes = null } = described[group[0]!]!.guarantees;
     const planned = group.length * plan.repeat;
-    const [read, write] = [summarizeKind(own, "read"), summarizeKind(own, "write")];
+    const read = summarizeKind(own, "read");
+    const write = summarizeKind(own, "write");
     return {
       setting,
       name: formatSettingShort(setting),

@@ -168,7 +168,8 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
         copyFiles(copies, layer);
         // In the place of `npm install`.
         for (const { from, to } of copies) {
-          const [own, link] = [join(dirname(from), "node_modules"), join(layer, dirname(to), "node_modules")];
+          const own = join(dirname(from), "node_modules");
+          const link = join(layer, dirname(to), "node_modules");
           if (basename(from) !== "package.json" || own !== modules || !isFolder(own)) continue;
           fs.rmSync(link, { force: true, recursive: true });
           fs.symlinkSync(join(root.MACHINE, own), link);

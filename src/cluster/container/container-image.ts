@@ -90,7 +90,8 @@ export const openImage = (name: string, say: (text: string) => void): Promise<Co
 export const buildImage = (build: Build, say: (text: string) => void): Promise<ContainerImage> => {
   const id = createHash("sha256").update(JSON.stringify(build)).digest("hex").slice(0, 16);
   return openOnce(id, async () => {
-    const [file, tag] = [relative(".", locateDockerfile(build)), `localhost/kvtest-build:${id}`];
+    const file = relative(".", locateDockerfile(build));
+    const tag = `localhost/kvtest-build:${id}`;
     const target = build.target === undefined ? [] : ["--target", build.target];
     const args = Object.entries(build.args ?? {}).flatMap((pair) => ["--build-arg", pair.join("=")]);
     const problems: string[] = [];

@@ -57,7 +57,8 @@ export function readDockerfile(build: Build): Stage {
   const file = locateDockerfile(build);
   const stages = new Map<string, Stage>();
   const globalArgs: Record<string, string> = {};
-  let [args, names]: [Record<string, string>, readonly string[]] = [globalArgs, []];
+  let args: Record<string, string> = globalArgs;
+  let names: readonly string[] = [];
   let count = 0;
   const content = readInput(file);
   if (/\0|\\u0000/.test(content)) throw new Error(`${file} has a null byte (expected text)`);

@@ -12,7 +12,8 @@ import { ISOLATION, NEWER_OPTIONS, promisesOf, vacuum, SERVER_OPTIONS } from "./
 import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";
 
 const API_PORT = 8008;
-const [ETCD_PORT, ETCD_PEER_PORT] = [2379, 2380];
+const ETCD_PORT = 2379;
+const ETCD_PEER_PORT = 2380;
 const REQUEST_TIMEOUT_MS = 1_000;
 /** A failover begins after `ttl` (20 s). */
 const LONG_PARTITION = '--workload list-append --faults "at 3s isolate leader for 27s" --time-limit 35';

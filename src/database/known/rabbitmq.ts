@@ -107,7 +107,8 @@ function startServer({ host, port, dataDir, peers }: NodeSpec, partitions: strin
 
 /** Debian's script in /usr/sbin changes the user and loses the environment. */
 function findServer(): string {
-  const [found, real] = [findProgram("rabbitmq-server"), "/usr/lib/rabbitmq/bin/rabbitmq-server"];
+  const found = findProgram("rabbitmq-server");
+  const real = "/usr/lib/rabbitmq/bin/rabbitmq-server";
   return found === null || (found === "/usr/sbin/rabbitmq-server" && existsSync(real)) ? real : found;
 }
 

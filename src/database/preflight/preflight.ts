@@ -137,7 +137,10 @@ const RETRY_MS = 100;
 /** These statuses do not change when the cluster has settled. */
 const FINAL_STATUSES = [401, 404, 405, 411, 415, 422, 501];
 /** Values that replies are unlikely to contain for another reason. */
-const [FIRST_VALUE, NEW_VALUE, CAS_VALUE, WRONG_VALUE] = [731_901, 842_017, 953_129, 964_231];
+const FIRST_VALUE = 731_901;
+const NEW_VALUE = 842_017;
+const CAS_VALUE = 953_129;
+const WRONG_VALUE = 964_231;
 
 const RETURN_NULL = "return null for a key that does not exist";
 
@@ -763,7 +766,8 @@ class Preflight {
     else if (this.#operations.includes("dump")) {
       const list: Operate = async (client, options) => (await client.dump!({ ...options, prefix: key }))[key] ?? null;
       const dump = await this.#retry(() => this.#attempt(reader, list), isGone);
-      const [problem, advice] = [`the dump still has ${key}, which was deleted`, "remove dump or delete"];
+      const problem = `the dump still has ${key}, which was deleted`;
+      const advice = "remove dump or delete";
       if (hasSucceeded(dump) && !isGone(dump) && typeof dump.value !== "number")
         throw new Refusal({ field: this.#field("dump"), problem, evidence: dump.lines, advice });
     }
@@ -793,7 +797,8 @@ class Preflight {
   }
 
   #warn(what: string, { lines }: Attempt): void {
-    const [{ warnings }, start] = [this.#result, `preflight: ${what}: `];
+    const { warnings } = this.#result;
+    const start = `preflight: ${what}: `;
     if (!warnings.some((one) => one.startsWith(start))) warnings.push(start + lines.join("; "));
   }
 
@@ -815,7 +820,8 @@ class Preflight {
     const stop = new AbortController();
     const options = { signal: stop.signal, onExchange: (one: Exchange) => void exchanges.push(one) };
     let startMs = this.#time.nowMs();
-    let [close, cancelTimeout] = [(): void => undefined, (): void => undefined];
+    let close = (): void => undefined;
+    let cancelTimeout = (): void => undefined;
     const outcome = await new Promise<Json | void>((resolve, reject) => {
       // A client need not listen to its signal.
       const giveUp = (): void => {
@@ -912,7 +918,8 @@ function recordCalls(client: DatabaseClient, node: string, record: (exchange: Ex
       record({ ...sent, reply: { status: 200, code: "", text: JSON.stringify(result) ?? "undefined", isJson: true } });
       return result;
     } catch (error) {
-      const [text, code] = [errorMessage(error), error instanceof DefiniteError ? error.error : "error"];
+      const text = errorMessage(error);
+      const code = error instanceof DefiniteError ? error.error : "error";
       record({
         ...sent,
         error: text,

@@ -109,7 +109,8 @@ async function awaitReady(client: Client): Promise<void> {
 
 async function call(client: Client, method: Method, request: Exchange["request"], signal: AbortSignal): Promise<Reply> {
   const { Metadata, status } = await import("@grpc/grpc-js");
-  const [input, output] = [method.resolvedRequestType!, method.resolvedResponseType!];
+  const input = method.resolvedRequestType!;
+  const output = method.resolvedResponseType!;
   // The preflight has checked that the body is JSON.
   const message = encode(input, toMessage(input, JSON.parse(request.body) as Json));
   const metadata = new Metadata();

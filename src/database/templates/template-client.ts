@@ -170,7 +170,8 @@ class Connections {
     const spec = this.#templates.requests[f]!;
     const bytesMax =
       operands.key === undefined || spec.value?.includes("/{key}") === true ? LONG_REPLY_BYTES_MAX : REPLY_BYTES_MAX;
-    let [at, request] = [this.#home, this.#templates.protocol.buildRequest(f, spec, operands)];
+    let at = this.#home;
+    let request = this.#templates.protocol.buildRequest(f, spec, operands);
     for (let redirects = 0; ; redirects++) {
       const { location: given, ...raw } = await this.#sendTo(at, request, bytesMax, options);
       const reply = parseReply(raw);

@@ -80,7 +80,8 @@ const VERSIONING: { readonly [versioning in GossipConfig["versioning"]]: string 
 
 function configureGossip({ given, shared, problems }: ModeInput): GossipConfig {
   const setting = readModeSettings(GOSSIP_SETTINGS, { given, problems });
-  const [versioning, antiEntropyMs] = [setting.versioning, setting.antiEntropy];
+  const versioning = setting.versioning;
+  const antiEntropyMs = setting.antiEntropy;
   if (versioning === "none" && antiEntropyMs !== null)
     problems.push(
       `--set anti-entropy=${antiEntropyMs} cannot be combined with --set versioning=none (the newer of two values is unknown)`,

@@ -97,7 +97,8 @@ function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderC
     problems.push(`--read-quorum ${formatValue(given["readQuorum"])} requires --read-from quorum, or --mode quorum`);
   }
   const setting = readModeSettings(LEADER_SETTINGS, { given, problems });
-  const [failover, compactAfter] = [setting.failover, setting.compactAfter];
+  const failover = setting.failover;
+  const compactAfter = setting.compactAfter;
   // The leader is part of the majority: of five nodes, two followers must acknowledge.
   const majority = majorityOf(nodes) - 1;
   const writeQuorum = parseQuorum(

@@ -271,7 +271,8 @@ function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
 
 function restrictQuorum(protocol: QuorumConfig, { before, now }: RemainingNodes): Given | null {
   const { replicas } = protocol;
-  const [held, holds] = [replicas ?? before, Math.min(replicas ?? before, now)];
+  const held = replicas ?? before;
+  const holds = Math.min(replicas ?? before, now);
   // Both options need nodes that do not store the key.
   const needsOthers = protocol.sloppyQuorum === true || protocol.virtualNodes !== undefined;
   if (needsOthers && holds === now) return null;

@@ -65,7 +65,8 @@ function configureRaft({ given, nodes, shared, timeoutFactor, problems }: ModeIn
   const read = setting.reads;
   if (given["leaseClockBound"] !== undefined && read !== "lease")
     problems.push(`--set lease-clock-bound=${formatValue(given["leaseClockBound"])} requires --set reads=lease`);
-  const [[shortest, longest], heartbeatMs] = [setting.electionTimeout, setting.heartbeat];
+  const [shortest, longest] = setting.electionTimeout;
+  const heartbeatMs = setting.heartbeat;
   const factor = given["electionTimeout"] === undefined ? timeoutFactor : 1;
   const electionTimeoutMs = [Math.round(shortest * factor), Math.round(longest * factor)] as const;
   if (heartbeatMs * 2 > electionTimeoutMs[0]) {

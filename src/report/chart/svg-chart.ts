@@ -58,7 +58,8 @@ export async function renderChart(chart: Chart, widths = { wide: 940, narrow: 25
   const svg = async (width: number): Promise<string> =>
     // Vega numbers the clip paths of every chart from 0.
     (await renderSvg(chart, width)).replaceAll(/\bclip(\d+)\b/g, `${id}-${width}-clip$1`);
-  const [wide, narrow] = [await svg(widths.wide), await svg(widths.narrow)];
+  const wide = await svg(widths.wide);
+  const narrow = await svg(widths.narrow);
   return html`<div class="picture wide" role="img" aria-label="${label}">${trusted(wide)}</div><div class="picture narrow" role="img" aria-label="${label}">${trusted(narrow)}</div>`;
 }
 

@@ -43,7 +43,8 @@ const OUTCOMES = ["succeeded", "failed", "unknown: it may or may not have taken 
 
 const renderOperation = (i: number, { operations }: PanelData): Html => {
   const { keys, key, nodes, node, start, duration, process, outcome, staleMs, invoked } = operations;
-  const [keyName = "", nodeName = ""] = [keys[key[i]!], nodes[node[i]!]];
+  const keyName = keys[key[i]!] ?? "";
+  const nodeName = nodes[node[i]!] ?? "";
   const writes: number[] = [];
   for (let j = i - 1; j >= 0 && writes.length < 4 && key[i]! > 0; j--)
     if (key[j] === key[i] && operations.isRead[j] === 0 && outcome[j] !== 1) writes.unshift(j);
@@ -110,8 +111,10 @@ const renderShares = (view: View, { payload, operations }: PanelData): Html => {
   const passes = createFilter(operations, view);
   // Row 0 counts the operations during a fault.
   const rowOfNode = nodes.map((name) => names.indexOf(name) + 1);
-  const [stale, all] = [new Uint32Array(names.length + 1), new Uint32Array(names.length + 1)];
-  let [staleCount, count] = [0, 0];
+  const stale = new Uint32Array(names.length + 1);
+  const all = new Uint32Array(names.length + 1);
+  let staleCount = 0;
+  let count = 0;
   for (let i = operations.firstFrom(view.from); i < operations.firstFrom(view.to); i++) {
     if (isRead[i] === 0 || outcome[i] !== OK || !passes(i)) continue;
     const isStale = staleMs[i]! > 0 ? 1 : 0;
@@ -135,7 +138,8 @@ const renderShares = (view: View, { payload, operations }: PanelData): Html => {
   ];
   return html`<h2>What the ${isSample ? "most stale reads" : "stale reads"} have in common</h2>${rows.map(
     ({ row, name }) => {
-      const [bad, usual] = [stale[row]! / staleCount, all[row]! / count];
+      const bad = stale[row]! / staleCount;
+      const usual = all[row]! / count;
       return html`<div class="share"><span>${name}</span><svg viewBox="0 0 100 12" preserveAspectRatio="none" aria-hidden="true"><rect width="${bad * 100}" height="7" class="fill-bad"/><rect y="8.5" width="${usual * 100}" height="3" class="fill-plain"/></svg><b>${Math.round(bad * 100)} %</b><span>${Math.round(usual * 100)} %</span></div>`;
     },
   )}<p class="note">Red: stale reads. Grey: all reads.</p>`;

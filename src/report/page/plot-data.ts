@@ -73,7 +73,8 @@ export function listRates(operations: Operations, view: Range, kind: OperationKi
     const from = view.from + bin * seconds;
     let high = 0;
     return OUTCOMES.flatMap(({ name: outcome }, i) => {
-      const [low, rate] = [high, counts[bin * OUTCOMES.length + i]! / seconds];
+      const low = high;
+      const rate = counts[bin * OUTCOMES.length + i]! / seconds;
       high += rate;
       return rate === 0 ? [] : { from, to: from + seconds, low, high, outcome, text: `${formatRate(rate)} ${outcome}` };
     });
@@ -100,13 +101,16 @@ export function listPoints(
   }: { readonly view: Range; readonly width: number; readonly extent: readonly [number, number] },
 ) {
   const { start, duration } = operations;
-  const [columns, lines] = [Math.ceil(width / CELL_PX), Math.ceil(PLOT_HEIGHTS.latency / CELL_PX)];
+  const columns = Math.ceil(width / CELL_PX);
+  const lines = Math.ceil(PLOT_HEIGHTS.latency / CELL_PX);
   const cells = new Map<
     number,
     { readonly at: number; readonly ms: number; readonly outcome: number; count: number }
   >();
   for (const i of rows) {
-    const [at, ms, outcome] = [start[i]!, Math.max(low, duration[i]! * 1000), outcomeOf(operations, i)];
+    const at = start[i]!;
+    const ms = Math.max(low, duration[i]! * 1000);
+    const outcome = outcomeOf(operations, i);
     const column = Math.floor(((at - view.from) / (view.to - view.from)) * columns);
     const line = Math.floor((Math.log(ms / low) / Math.log(high / low)) * lines);
     const id = (line * (columns + 1) + column) * OUTCOMES.length + outcome;

@@ -58,7 +58,8 @@ export function showPlots(options: PlotOptions): () => void {
   };
 
   const draw = async (): Promise<void> => {
-    const [now, width] = [view(), measureWidth()];
+    const now = view();
+    const width = measureWidth();
     const range = [now.from, now.to];
     const { extent, ticks } = chooseLatencyScale(operations);
     // Vega marks the rows that it is given, so each plot gets its own.
@@ -95,7 +96,8 @@ export function showPlots(options: PlotOptions): () => void {
 
 /** The same for reads and writes and for every range, so that they can be compared. */
 function chooseLatencyScale({ count, duration, result }: Operations) {
-  let [least, most] = [Number.POSITIVE_INFINITY, 0.1];
+  let least = Number.POSITIVE_INFINITY;
+  let most = 0.1;
   for (let i = 0; i < count; i++) {
     if (result[i] === UNMEASURED) continue;
     least = Math.min(least, Math.max(0.01, duration[i]! * 1000));

@@ -96,7 +96,8 @@ const listenToOverview = ({ seconds, view, zoomTo, pan }: PointerOptions): void 
   overview.addEventListener("pointerdown", ({ offsetX, pointerId }) => {
     overview.setPointerCapture(pointerId);
     const { from, to } = view();
-    const [time, near] = [timeAt(offsetX), timeAt(10)];
+    const time = timeAt(offsetX);
+    const near = timeAt(10);
     if (Math.abs(time - from) < near) handle = "from";
     else if (Math.abs(time - to) < near) handle = "to";
     else handle = "window";

@@ -292,7 +292,8 @@ export class Timeline {
   /** A bar between two positions. */
   #drawPeriod(context: CanvasRenderingContext2D, [from, to]: readonly [number, number], period: Period): void {
     const { y, height, colour, isFilled, labels } = period;
-    const [left, right] = [Math.max(-1, from), Math.min(this.#width + 1, Math.max(from + 3, to))];
+    const left = Math.max(-1, from);
+    const right = Math.min(this.#width + 1, Math.max(from + 3, to));
     if (right <= left) return;
     context.fillStyle = this.#colour(colour);
     context.fillRect(left, y, right - left, height);
@@ -323,7 +324,9 @@ export class Timeline {
     const operations = this.#operations;
     const { start, duration, outcome, staleMs, isProof, isRead, node } = operations;
     const lane = this.#lanes.get("operations")!;
-    const [pixels, rows, tracks] = [Math.ceil(this.#width), this.#rowNames.length, this.#trackCount];
+    const pixels = Math.ceil(this.#width);
+    const rows = this.#rowNames.length;
+    const tracks = this.#trackCount;
     const rowHeight = lane.height / Math.max(1, rows);
     const trackHeight = (rowHeight - (tracks === 1 ? 1 : 3)) / tracks;
     const bins = new Uint8Array(pixels * rows * tracks);
@@ -333,7 +336,8 @@ export class Timeline {
     const perSecond = this.#width / (view.to - view.from);
     const end = operations.firstFrom(view.to);
     for (let i = operations.firstFrom(view.from - operations.longest); i < end; i++) {
-      const [begin, length] = [start[i]!, duration[i]!];
+      const begin = start[i]!;
+      const length = duration[i]!;
       if (begin + length < view.from) continue;
       const at = x(begin);
       const isIn = passes(i);
@@ -568,7 +572,8 @@ export class Timeline {
     const context = this.#overview.getContext("2d");
     if (context === null) return;
     const ratio = devicePixelRatio || 1;
-    const [width, height] = [this.#overview.width / ratio, this.#overview.height / ratio];
+    const width = this.#overview.width / ratio;
+    const height = this.#overview.height / ratio;
     const { seconds, faults, violations, stale } = this.#payload;
     const x = (time: number): number => (time / seconds) * width;
     context.setTransform(ratio, 0, 0, ratio, 0, 0);
@@ -586,7 +591,8 @@ export class Timeline {
     context.fillStyle = this.#colour("bad");
     for (const [i, found] of counts.entries())
       if (found > 0) context.fillRect(i * 2, height, 1.5, -Math.min(height - 4, 5 + found * 2.5));
-    const [left, right] = [x(from), x(to)];
+    const left = x(from);
+    const right = x(to);
     context.fillStyle = this.#colour("bg");
     context.globalAlpha = 0.72;
     context.fillRect(0, 0, left, height);
@@ -634,7 +640,8 @@ export class Timeline {
     const isStaleLane = isIn("stale");
     if (!isStaleLane && place < 0) return null;
     const track = Math.min(this.#trackCount - 1, Math.floor((place % 1) * this.#trackCount));
-    let [best, least] = [-1, slack];
+    let best = -1;
+    let least = slack;
     const end = operations.firstFrom(time + slack);
     for (let i = operations.firstFrom(time - operations.longest - slack); i < end; i++) {
       const start = operations.start[i]!;

@@ -76,7 +76,8 @@ function parseGrpcurl(f: Operation, line: string) {
   const { values, positionals } = parseArgs({ args, options, strict: false, allowPositionals: true });
   const all = (name: string): readonly string[] => [values[name] ?? []].flat().map(String);
   const [address = "", symbol = ""] = positionals;
-  const [method, body = "{}"] = [/^([\w.]+)[./](\w+)$/.exec(symbol)?.slice(1).join("/"), all("d").at(-1)];
+  const method = /^([\w.]+)[./](\w+)$/.exec(symbol)?.slice(1).join("/");
+  const body = all("d").at(-1) ?? "{}";
   if (method === undefined || values["plaintext"] === undefined || !isJsonTemplate(body))
     throw refuse(f, line, `expected a call without TLS and with JSON after -d, such as ${GRPCURL_EXAMPLE}`);
   if (all("protoset").length > 0) throw refuse(f, line, "expected -proto or reflection instead of -protoset");
@@ -87,7 +88,8 @@ function parseGrpcurl(f: Operation, line: string) {
 function readGrpcurl(lines: Pasted<string>): PastedTemplates {
   const calls = Object.values(mapPasted(lines, (line, f) => parseGrpcurl(f, line)));
   const collect = (flag: string): readonly string[] => [...new Set(calls.flatMap(({ all }) => all(flag)))];
-  const [proto, importPaths] = [collect("proto"), collect("import-path")];
+  const proto = collect("proto");
+  const importPaths = collect("import-path");
   const requests = markRequests(lines, parseGrpcurl);
   const grpc = {
     ...(proto.length > 0 && { proto }),
@@ -199,7 +201,8 @@ function markWords(lines: Pasted<string>, texts: Pasted<string>): Pasted<string>
   // The first word that differs is the name of the operation, unless that is a flag and only the value differs.
   const start = inWrite.slice(0, -1).findIndex((word) => !inRead.has(word));
   const at = inWrite.findIndex((word, i) => i > start && !inRead.has(word) && inRead.has(inWrite[i - 1]!));
-  const [key, value] = [inWrite[at - 1], inWrite[at]];
+  const key = inWrite[at - 1];
+  const value = inWrite[at];
   return mapPasted(texts, (given, f) => {
     let text = given;
     const mark = (

@@ -210,13 +210,15 @@ export function markRequests(
   lines: Pasted<string>,
   parse: (f: Operation, line: string) => CurlRequest,
 ): Pasted<CurlRequest> {
-  let [write, read] = [parse("write", lines.write), parse("read", lines.read)];
+  let write = parse("write", lines.write);
+  let read = parse("read", lines.read);
   const mark = (f: Operation, request: CurlRequest, index: number, name: string): CurlRequest => {
     if (has(request, `{${name}}`)) return request;
     if (index >= 0) return fillSlot(request, index, `{${name}}`);
     throw new UnclearRequest(f, lines[f]!, name);
   };
-  const [readSlots, writeSlots] = [listSlots(read), listSlots(write)];
+  const readSlots = listSlots(read);
+  const writeSlots = listSlots(write);
   const findInWrite = ({ text }: Slot): readonly Slot[] => writeSlots.filter((slot) => slot.text === text);
   const readKey = findSlot(readSlots, [
     isNamedKey,

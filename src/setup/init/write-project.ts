@@ -9,7 +9,8 @@ export const WORKFLOW = ".github/workflows/kvtest.yml";
 
 /** `workflow`: null for none. Returns what was done, a line for each file, and what is left to do. */
 export function writeProject(dir: string, suite: string, workflow: string | null) {
-  const [done, next]: [string[], string[]] = [[], []];
+  const done: string[] = [];
+  const next: string[] = [];
   const show = (file: string): string => relative(process.cwd(), resolve(dir, file));
   const read = (file: string): string | null =>
     existsSync(join(dir, file)) ? readFileSync(join(dir, file), "utf8") : null;

@@ -121,7 +121,8 @@ function contextOf(state: State): Vector {
 function formatClock(sibling: Sibling): string {
   const { node, counter, seen } = sibling;
   const counts = Object.entries(contextOf([sibling])).map(([name, count]) => `${name}:${count}`);
-  const [first, last] = [countOf(seen, node) + 1, counter - 1];
+  const first = countOf(seen, node) + 1;
+  const last = counter - 1;
   const missed = first > last ? "" : ` without ${node}:${first}${first < last ? `..${last}` : ""}`;
   return counts.sort().join(" ") + missed;
 }
@@ -148,7 +149,8 @@ function only(ages: ReadonlyMap<NodeName, number>, vector: Vector): Vector {
 }
 
 function latest(a: Sibling, b: Sibling): Sibling {
-  const [aMs, bMs] = [a.writtenMs ?? 0, b.writtenMs ?? 0];
+  const aMs = a.writtenMs ?? 0;
+  const bMs = b.writtenMs ?? 0;
   if (aMs !== bMs) return aMs > bMs ? a : b;
   return a.node > b.node ? a : b;
 }

@@ -92,7 +92,8 @@ export class Coordinator<State extends Json> {
     const nodes = placement.nodeCount;
     const replicas = request.n ?? placement.replicaCount;
     if (replicas > nodes) return `n is ${replicas}, and there are ${nodes} nodes`;
-    const [r, w] = [request.r ?? config.readQuorum, request.w ?? config.writeQuorum];
+    const r = request.r ?? config.readQuorum;
+    const w = request.w ?? config.writeQuorum;
     const reads = request.op !== "write" || this.#mustReadFirst(request);
     if (reads && r > replicas) return `r is ${r}, and a key has ${replicas} replicas`;
     if (request.op !== "read" && w > replicas) return `w is ${w}, and a key has ${replicas} replicas`;

@@ -48,7 +48,8 @@ export class MerkleTree {
   }
 
   #toggle(leaf: string, digest: string): void {
-    const [high, low] = [Number.parseInt(digest.slice(0, 8), 16), Number.parseInt(digest.slice(8), 16)];
+    const high = Number.parseInt(digest.slice(0, 8), 16);
+    const low = Number.parseInt(digest.slice(8), 16);
     for (let length = 1; length <= MERKLE_DEPTH; length++) {
       const prefix = leaf.slice(0, length);
       const [a, b] = this.#hashes.get(prefix) ?? [0, 0];
