@@ -149,7 +149,7 @@ test("the reference has every field that the schema of a definition accepts, wit
         shown: formatField(field),
         text: ts.displayPartsToString(field.getDocumentationComment(checker)),
       }))
-      .filter(({ text }) => !/Set by (?:kvtest|`--)/.test(text));
+      .filter(({ text }) => !/Set\s+by\s+(?:kvtest|`--)/.test(text));
   expect(
     listFields(TYPES.Database)
       .map(({ name }) => name)

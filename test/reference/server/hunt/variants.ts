@@ -22,7 +22,9 @@ export function applyPatch(name: string, patch: readonly Edit[]): ReadonlyMap<st
   for (const { file, from, to } of patch) {
     const path = join(SERVER, file);
     const text = texts.get(path) ?? readFileSync(join(ROOT, path), "utf8");
-    const pattern = new RegExp(from.replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&").replaceAll(" ", "\\s+"), "g");
+    // The formatter may break a line between any two tokens, and then adds a trailing comma.
+    const tokens = from.match(/\w+|\S/g)!.map((token) => token.replace(/\W/, "\\$&"));
+    const pattern = new RegExp(tokens.join(",?\\s*"), "g");
     const count = text.match(pattern)?.length ?? 0;
     if (count !== 1)
       throw new Error(`The patch ${name} no longer applies: ${path} contains this text ${count} times: ${from}`);
